@@ -168,7 +168,9 @@ func (c *BeginAct) validate() error {
 // that keys in escrow need.
 func (c *BeginAct) allowed(s *State, m Meta) error {
 	if c.Signer != "" {
-		return Authorize(s, m.Actor, m.Node, c.Permission, c.Signer)
+		if err := Authorize(s, m.Actor, m.Node, c.Permission, c.Signer); err != nil {
+			return err
+		}
 	}
 	switch c.Act {
 	case escrowRecover:

@@ -346,7 +346,11 @@ func (c *DropEscrowed) apply(s *State, _ Meta) error {
 
 // mayRecover refuses an act that recovers a key where it would have to wait for approvals that cannot come, or could not end well.
 func (s *State) mayRecover(c *BeginAct, m Meta) error {
-	if len(c.Keys) != 1 {
+	// Other nodes hand out the key for this act, so the permission that its sender names is not enough.
+	if err := Authorize(s, m.Actor, m.Node, MayRecover, c.Slot); err != nil {
+		return err
+	}
+	if len(c.Keys) != 1 || c.Object != "slot/"+c.Slot {
 		return refuse("escrow-one-key")
 	}
 	fp := c.Keys[0].Fingerprint

@@ -109,4 +109,36 @@ func TestEscrow(t *testing.T) {
 	}
 }
 
+// Other nodes hand out a key when they see the act that recovers it, so nothing in that act is taken on its sender's word.
+func TestForgedRecovery(t *testing.T) {
+	guarded := ruled(t, escrowHistory()[:7]...)
+	open := *guarded
+	open.Policies = without(guarded.Policies, escrowRecover)
+	for name, change := range map[string]func(*BeginAct){
+		"as it is":              func(*BeginAct) {},
+		"with a signer":         func(c *BeginAct) { c.Signer = "payments" },
+		"with a signer, no key": func(c *BeginAct) { c.Signer, c.Keys = "payments", nil },
+	} {
+		for p := range grants {
+			for _, actor := range []Actor{daemon1, console, anna} {
+				for _, s := range []*State{guarded, &open} {
+					c := recovery("act-forged", "key-2")
+					c.Permission = p
+					if change(c); c.validate() != nil {
+						continue
+					}
+					if _, err := try(t, s, step{"node1", actor, c}); err == nil {
+						t.Errorf("%s: %s recovers a key without approval, by the permission %s", name, actor, p)
+					}
+				}
+			}
+		}
+	}
+	elsewhere := recovery("act-forged", "key-2")
+	elsewhere.Object = "slot/vault"
+	if _, err := try(t, guarded, asks("approval-forged", "node1", anna, elsewhere)); !isCode(err, Invalid) {
+		t.Errorf("a recovery that is checked for one slot and goes to another: %v", err)
+	}
+}
+
 func (s State) self() *State { return &s }

@@ -241,7 +241,7 @@ var refusals = map[string]refusal{
 	"escrow-changed":        {Conflict, "another master escrow key was chosen at the same moment: try again"},
 	"escrow-needs-it":       {Conflict, "{%[1]s key in escrow needs|%[1]s keys in escrow need} the master escrow key %[2]q: %[3]s. Without it nobody could recover {it|them}. Remove {it|them} from escrow first"},
 	"not-in-escrow":         {NotFound, "the key %q is not in escrow"},
-	"escrow-one-key":        {Invalid, "keys are recovered from escrow one at a time"},
+	"escrow-one-key":        {Invalid, "a recovery from escrow is for one key and one slot"},
 	"recovery-no-policy":    {Conflict, "nobody can recover a key from escrow alone: a security officer first has to set who approves it, on the page \"Policies\", for \"Recover key from escrow\""},
 	"recovery-few-people":   {Conflict, "{%[1]s other person|%[1]s other people} with the role %[2]s must approve this, but only %[3]s can: create an account, or have a security officer change the policy"},
 	"recovery-not-approved": {Denied, "this key was not approved for this slot and node"},

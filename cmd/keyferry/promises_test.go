@@ -31,7 +31,7 @@ var promises = map[string]string{
 	"get the keys of a slot that people guard into a token of their own": "cluster/TestGuardedSlot node/TestTokenInGuardedSlot",
 	"learn anything of its code":                                         "node/custody/TestEverySubset",
 
-	"where policies ask for approvals signed with passkeys: approve in others' names, or get keys and shares of more slots": "cluster/TestSignedApprovals cluster/TestPasskeyOfAnApprover cluster/TestNoWayAroundPolicies node/custody/TestSharesForTheirSplit",
+	"where policies ask for approvals signed with passkeys: approve in others' names, or get keys and shares of more slots": "cluster/TestSignedApprovals cluster/TestPasskeyOfAnApprover cluster/TestNoWayAroundPolicies cluster/TestForgedRecovery node/custody/TestSharesForTheirSplit",
 	"make up commands or changes of the state unnoticed":                                                                    "cluster/TestLeaderCannotSpeakUnnoticed cluster/TestChangesInACopyAreNoticed node/TestForgedCommand",
 	"connect as another node": "cluster/TestForwardedIdentity cluster/link/TestLinkRefusesServers cluster/link/TestLinkRefusesClients",
 	"get a certificate in another node's name, or for any web site": "node/TestCertifyNobodyTwice identity/TestHosts",
