@@ -345,7 +345,7 @@ func policyAct(cmd Command) string {
 	switch cmd.(type) {
 	case *RemovePolicy:
 		return policySet
-	case *ConfirmDeletions:
+	case *ConfirmDeletions, *DropEscrowed:
 		return keyDestroy
 	}
 	return actName(cmd)

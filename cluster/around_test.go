@@ -156,6 +156,9 @@ func TestNoWayAroundPolicies(t *testing.T) {
 				t.Errorf("%s (%s) under a policy on %s: %v", name, actName(w.cmd), p.Act, err)
 			}
 			if wants {
+				if err := asks("approval-9", w.node, w.actor, w.cmd).cmd.validate(); err != nil {
+					t.Errorf("%s needs an approval under a policy on %s, which cannot be requested: %v", name, p.Act, err)
+				}
 				asked++
 			} else {
 				open++

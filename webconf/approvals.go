@@ -131,6 +131,10 @@ var policyWords = map[string]string{
 	"app.remove":         "Remove application",
 	"policy.set":         "Set or remove policy",
 	"policy.remove":      "Remove policy",
+
+	// These need approval by the policies on other actions.
+	"deletions.confirm": "Delete keys on the other nodes now",
+	"escrow.drop":       "Remove key from escrow",
 }
 
 func approvalPage(c *call) error { return showApproval(c, nil) }
