@@ -342,7 +342,11 @@ func actName(cmd Command) string {
 }
 
 func policyAct(cmd Command) string {
-	switch cmd.(type) {
+	switch c := cmd.(type) {
+	case *BeginAct:
+		if c.Escrow != "" {
+			return syncBuild
+		}
 	case *RemovePolicy:
 		return policySet
 	case *ConfirmDeletions, *DropEscrowed:

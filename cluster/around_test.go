@@ -30,6 +30,7 @@ func ways() map[string]way {
 	}
 	codes := func(c *BeginAct) { c.Slot, c.Permission = "payments", MayManageCodes }
 	keys := func(c *BeginAct) { c.Permission = MayManageKeys }
+	escrows := func(c *BeginAct) { c.Permission, c.Escrow, c.Kinds = MayManageKeys, "master-1", []string{UseOther} }
 	app := App{Name: "spy", Slots: []string{"payments"}, Restart: Restart{Kind: RestartNone}}
 	deliver := app
 	deliver.Delivery = Delivery{Kind: DeliverFile}
@@ -63,8 +64,13 @@ func ways() map[string]way {
 		"a key that comes back":              {"node1", anna, &RestoreKeys{Slot: "payments", Node: "node2", Keys: []string{"key-9"}}, []string{keysRestore, syncRelease, syncBuild}},
 		"trust that lets keys travel":        {"node1", anna, &SetTrust{Trusting: "node2", Trusted: "node1", Trust: true}, []string{"trust.set", syncRelease, syncBuild}},
 		"trust that lets none travel":        {"node1", anna, &SetTrust{Trusting: "node4", Trusted: "node1", Trust: true}, []string{"trust.set"}},
-		"a program that has digests signed":  {"node1", anna, &AddSigningClient{Client: testClient("build")}, []string{signingAdd, certificateIssue}},
-		"a key from escrow":                  {"node1", anna, recovery("act-9", "key-2"), []string{escrowRecover}},
+		"a program that has digests signed":  {"node1", anna, &AddSigningClient{Client: testClient("build")}, []string{signingAdd, certificateIssue, slotSetMode}},
+		"a key from escrow":                  {"node1", anna, recovery("act-9", "key-2"), []string{escrowRecover}}, // refused without that policy; TestEscrow adds the others
+		"a key taken into escrow":            {"node1", anna, act("escrow.take", escrows), []string{syncRelease, syncBuild}},
+		"a key created with escrow":          {"node1", anna, act(keyCreate, escrows), []string{syncRelease, syncBuild}},
+		"a key imported with escrow":         {"node1", anna, act(keyImport, escrows), []string{syncRelease, syncBuild}},
+		"a key created":                      {"node1", anna, act(keyCreate, keys), nil}, // where it goes is what the policy of the slot says
+		"a key imported":                     {"node1", anna, act(keyImport, keys), nil},
 		"the end of escrow":                  {"node1", anna, &DropEscrowed{Key: "key-2", Label: "key-2"}, []string{keyDestroy, keyRemoveHere}},
 		"a certificate":                      {"node1", anna, act(certificateIssue, keys), []string{certificateIssue}},
 		"a copy removed":                     {"node2", anna, act(keyRemoveHere, keys), []string{keyRemoveHere, keyDestroy}},
@@ -96,8 +102,8 @@ func ways() map[string]way {
 		"one's own certificate":              {"node1", as("cora"), &AddCertificate{Name: "cora", Certificate: testCertificate(9)}, []string{factorCertified}},
 		"one's own passkey":                  {"node1", as("cora"), &AddPasskey{Name: "cora", Passkey: testPasskey("cora")}, []string{factorPasskey}},
 		"the password of somebody powerless": {"node1", anna, &ResetPassword{Name: "gerd", Hash: testHash}, []string{accountReset}},
-		"a recovery code":                    {"node1", anna, testRecoveryCode("one", ""), []string{recoveryCode}},
-		"cards that open keys in backups":    {"node1", anna, &ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")}, []string{backupCards}},
+		"a recovery code":                    {"node1", anna, testRecoveryCode("one", ""), []string{recoveryCode, syncRelease, syncBuild}},
+		"cards that open keys in backups":    {"node1", anna, &ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")}, []string{backupCards, syncRelease, syncBuild}},
 		"a policy":                           {"node1", anna, &SetPolicy{Act: "app.put", Needs: 1, Role: Auditor}, []string{policySet, "app.put"}},
 		"a policy removed":                   {"node1", anna, &RemovePolicy{Act: "app.put"}, []string{policySet, "app.put"}},
 	}
@@ -113,7 +119,7 @@ var free = map[string]string{
 	"backup.card": "a card opens nothing before it is chosen", "backup.card-gone": "only one that opens nothing",
 	"signing.revoke": "it takes something away",
 	"backup.plan":    "it says when, not what", "backup.create": "a backup says nothing without the recovery code", "backup.drill": "nothing is restored", "backup.open": "what it opens waits for backup.restore",
-	escrowMaster: "it is in a slot that people have allowed for it", "escrow.activate": "likewise", "escrow.default": "likewise", "escrow.create": "likewise", "escrow.master-gone": "no key needs it", escrowPut: "it opens only by escrow.recover", "escrow.take": "likewise",
+	escrowMaster: "each act that wraps a key for it names it", "escrow.activate": "likewise", "escrow.default": "likewise", "escrow.create": "likewise", "escrow.master-gone": "no key needs it", escrowPut: "the key was wrapped, which is an act; no copy is replaced that a policy guards",
 	"custodian.put": "one's own passphrase", "account.password": "one's own password", "account.unlock": "it takes the password", "account.end-sessions": "whoever has the password comes back",
 	"factor.totp": "only the owner adds it", "factor.remove": "the password stays",
 	"approval.request": "it asks for the others", "approval.approve": "it is what policies ask for", "approval.reject": "it lets nothing pass", "approval.withdraw": "it lets nothing pass",
@@ -122,7 +128,6 @@ var free = map[string]string{
 	"slot.activate": "opening never waits", "node.unseal": "likewise: it takes the passphrase", "slot.deactivate": "it can be opened again", "slot.share": "custodians do it, as the split says that was approved", "slot.prepare": "it takes the present code",
 	"slot.try-code": "nothing changes", "slot.test": "nothing changes", "module.reload": "nothing changes", "module.register": "root has installed it; slots on it answer to slot.create", "module.change": "slots open as before", "module.remove": "no slot uses it", "key.rename": "keys stay where they are", "sync.import": "it takes what others have sent",
 	"session.end": "whoever has the password comes back", "audit.export": "it looks", "app.restart": "it has its codes", "app.deliver": "a node does it, as the application says that was approved",
-	"key.create": "a new key is on one token; where it goes is what the policy of the slot says", "key.import": "likewise",
 	"certificate.request": "a key signs its own name, and another CA decides", "certificate.import": "a certificate is public, and the key stays",
 	"key.destroy-here": "a node obeys an order that was approved", "key.seal": "a node follows the policy of the slot", "data.take": "public data, as the policy of the slot says",
 	"identity.request": "nothing is replaced yet", "identity.rekey": "node.identity follows", "identity.renew": "the key stays", "owner.make": "owner.replace follows",

@@ -113,6 +113,7 @@ type BeginAct struct {
 	Kinds  []string `json:"kinds,omitempty" since:"3"`  // of the keys that it is about: what they are for after it
 	Brings bool     `json:"brings,omitempty" since:"3"` // they are from another cluster
 	Signer string   `json:"signer,omitempty" since:"3"` // label of the slot with whose CA key it signs, where that is not the key itself
+	Escrow string   `json:"escrow,omitempty" since:"3"` // fingerprint of the master escrow key for which it wraps a key
 }
 
 // An ActKey names a key to those who approve an act on it.
@@ -142,6 +143,11 @@ func (c *BeginAct) validate() error {
 	}
 	if c.Signer != "" {
 		if err := checkLabel(c.Signer); err != nil {
+			return err
+		}
+	}
+	if c.Escrow != "" {
+		if err := checkToken("fingerprint of the master escrow key", c.Escrow); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,9 @@
 package cluster
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 // What has the effect of another act answers to the policies on that one, too. Else a policy would only say by which way
 // nobody may go. Where members speak an older Protocol it is as before: see policiesOn. around_test.go has the whole table.
@@ -24,7 +27,17 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	}
 	switch c := cmd.(type) {
 	case *BeginAct:
-		return s.effectsOnHSM(c, node)
+		acts := s.effectsOnHSM(c, node)
+		if c.Escrow != "" || c.Act == escrowRecover { // a key is wrapped for another token
+			acts = append(acts, syncRelease, syncBuild)
+		}
+		return acts
+	case *SetRecoveryCode:
+		if len(c.Lock) > 0 || !bytes.Equal(c.Public, s.Backup.Code.Public) { // all nodes wrap their keys for its holder
+			return []string{syncRelease, syncBuild}
+		}
+	case *ProtectBackups:
+		return []string{syncRelease, syncBuild}
 	case *AdmitSeat:
 		slot := s.Slots[c.Slot]
 		return s.joining(slot, slot.Seats[c.Node])
@@ -38,8 +51,8 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		if s.handsOut(c.App) && !s.onlyNarrows(c.App) { // whoever it runs as has the code
 			return []string{slotSetMode}
 		}
-	case *AddSigningClient: // a certificate is a signature
-		return []string{certificateIssue}
+	case *AddSigningClient: // a certificate is a signature, and the client signs as if it had the code
+		return []string{certificateIssue, slotSetMode}
 	case *SetTrust:
 		if c.Trust && s.opensWay(c.Trusted, c.Trusting) {
 			return []string{syncRelease, syncBuild}

@@ -121,6 +121,9 @@ func (c *AddMaster) apply(s *State, m Meta) error {
 	if err := slot.Refuses(m.Actor, UseEscrow); err != nil {
 		return err
 	}
+	if old, there := s.Escrow.Masters[c.Key]; there {
+		return refuse("master-exists", clip(old.Label))
+	}
 	if len(s.Escrow.Masters) >= maxMasters {
 		return refuse("escrow-masters-full", len(s.Escrow.Masters))
 	}
@@ -279,11 +282,19 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 	if _, again := s.Escrow.Keys[c.Key]; !again && len(s.Escrow.Keys) >= maxEscrowed {
 		return refuse("escrow-full", len(s.Escrow.Keys))
 	}
-	if err := s.guardsEscrowed(e, seat); err != nil {
+	if err := check(s.CheckReplaceEscrowed(c.Key), s.guardsEscrowed(e, seat)); err != nil {
 		return err
 	}
 	e.Node, e.Level, e.Time, e.By = m.Node, seat.Level, m.Time, m.Actor.String()
 	s.Escrow.Keys = with(s.Escrow.Keys, c.Key, e)
+	return nil
+}
+
+// CheckReplaceEscrowed refuses to replace what is kept of a key where a policy guards its removal: the cluster cannot verify the new copy.
+func (s *State) CheckReplaceEscrowed(fingerprint string) error {
+	if old, kept := s.Escrow.Keys[fingerprint]; kept && (s.CoveredAct(keyDestroy) || s.CoveredAct(keyRemoveHere)) {
+		return refuse("escrow-guarded", clip(old.Label))
+	}
 	return nil
 }
 
@@ -355,7 +366,7 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	}
 	fp := c.Keys[0].Fingerprint
 	e, kept := s.Escrow.Keys[fp]
-	if !kept {
+	if !kept || e.Label != c.Keys[0].Label { // approvers read the label
 		return refuse("not-in-escrow", clip(c.Keys[0].Label))
 	}
 	slot, seat, err := s.seat(c.Slot, m.Node)

@@ -62,6 +62,14 @@ func TestEscrow(t *testing.T) {
 	level := func(slot, node, serial string, level int) *State {
 		return play(t, s, step{"node1", anna, &SetLevel{Slot: slot, Node: node, Serial: serial, Level: level}})
 	}
+	guarded := *s
+	guarded.Policies = with(s.Policies, keyDestroy, Policy{Act: keyDestroy, Needs: 1, Role: Auditor})
+	packaged := *s
+	packaged.Policies = with(s.Policies, syncBuild, Policy{Act: syncBuild, Needs: 2, Role: Auditor})
+	misnamed := recovery("act-5", "key-2")
+	misnamed.Keys[0].Label = "a test key"
+	unguarded := *s
+	unguarded.Policies = nil
 	forgotten := play(t, s, step{"node2", daemon2, &ReportKeys{Slot: "vault", Remove: []string{"master-1"}}})
 	for name, c := range map[string]struct {
 		s    *State
@@ -82,6 +90,8 @@ func TestEscrow(t *testing.T) {
 		"too few people":                  {few.self(), step{"node1", anna, recovery("act-5", "key-2")}, "9 other people with the role auditor must approve this"},
 		"a key that is not in escrow":     {s, step{"node1", anna, recovery("act-5", "key-1")}, "not in escrow"},
 		"a key that was deleted there":    {back.self(), step{"node1", anna, recovery("act-5", "key-9")}, "needs the approval of 2 people"},
+		"a policy on packages":            {&packaged, step{"node1", anna, recovery("act-5", "key-2")}, "needs the approval of 2 people"},
+		"a request under another label":   {s, asks("approval-5", "node1", anna, misnamed), "not in escrow"},
 		"a node recovers":                 {s, step{"node1", daemon1, recovery("act-5", "key-2")}, "not allowed"},
 		"the master key destroyed":        {s, step{"node2", anna, &DestroyKey{Slot: "vault", Key: "master-1", Label: "ca-2026"}}, "1 key in escrow needs the master escrow key \"master-1\": key-2"},
 		"the master key removed":          {s, step{"node2", anna, &BeginAct{ID: "act-6", Act: keyRemoveHere, Object: "slot/vault", Slot: "vault", Permission: MayManageKeys, Keys: []ActKey{{"master-1", ""}}}}, "1 key in escrow needs"},
@@ -91,6 +101,9 @@ func TestEscrow(t *testing.T) {
 		"such a slot as the default":      {s, step{"node1", anna, &SetEscrowSlot{Slot: "payments"}}, "does not allow key escrow"},
 		"a default slot of a lower level": {level("payments", "node2", "200", 3), step{"node1", anna, &SetEscrowSlot{Slot: "vault"}}, "security level is too low"},
 		"escrow at a lower level":         {level("payments", "node1", "100", 3), step{"node1", anna, testEscrowed("key-1", "master-1")}, "has a lower level (0)"},
+		"a copy replaced":                 {&unguarded, step{"node1", anna, testEscrowed("key-2", "master-1")}, ""},
+		"a guarded copy replaced":         {&guarded, step{"node1", anna, testEscrowed("key-2", "master-1")}, "a policy protects that copy"},
+		"a master key replaced":           {s, step{"node2", anna, &AddMaster{Key: "master-1", Slot: "vault", Label: "x", Public: masterPoint}}, "already the master escrow key"},
 		"escrow under a lost master key":  {forgotten, step{"node1", anna, testEscrowed("key-1", "master-1")}, "no node has the master escrow key"},
 		"escrow under another master key": {s, step{"node1", anna, testEscrowed("key-1", "master-2")}, "at the same moment"},
 	} {

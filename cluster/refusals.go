@@ -233,6 +233,8 @@ var refusals = map[string]refusal{
 	"no-master":             {NotFound, "there is no master escrow key %q"},
 	"no-active-master":      {Conflict, "there is no master escrow key yet, so the key would not be in escrow: a security officer can create one on the page \"Key escrow\""},
 	"master-lost":           {Conflict, "no node has the master escrow key %q of slot %q any more: restore it from a backup, or create another one"},
+	"master-exists":         {Conflict, "this key is already the master escrow key %q"},
+	"escrow-guarded":        {Conflict, "the key %q is already in escrow, and a policy protects that copy: remove the key from escrow, which needs approval, then add it again"},
 	"escrow-masters-full":   {Full, "there are %s master escrow keys, which is the maximum: remove one first"},
 	"escrow-full":           {Full, "%s keys are in escrow, which is the maximum: remove some first"},
 	"escrow-no-master":      {Conflict, "slot %q has no master escrow key: create one there first"},

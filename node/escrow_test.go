@@ -108,7 +108,7 @@ func TestEscrow(t *testing.T) {
 	if _, err := b.Escrow.CreateMaster(ctx, sofie, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"}); err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "node1 knows the master escrow key", func() bool { return a.Escrow.Ready(ctx, "pki") == nil })
+	nodetest.Eventually(t, "node1 knows the master escrow key", func() bool { return a.Escrow.Prepare("pki", new(acts.Act)) == nil })
 
 	made, err := a.Issuing.Create(ctx, carl, "pki", kept)
 	if err != nil {
@@ -181,5 +181,16 @@ func TestEscrow(t *testing.T) {
 	}
 	if strings.Join(told, ", ") != "carl started, carl done" {
 		t.Errorf("the audit log says %q", told)
+	}
+
+	// Some programs pad labels with zero bytes.
+	padded := ecKey("padded")
+	padded.Label += "\x00\x00"
+	key, err := token.Generate(ctx, padded)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := a.Escrow.Take(ctx, carl, "pki", keyforms.Fingerprint(key)); err != nil {
+		t.Errorf("a label that ends in zero bytes: %v", err)
 	}
 }

@@ -135,6 +135,9 @@ var policyWords = map[string]string{
 	// These need approval by the policies on other actions.
 	"deletions.confirm": "Delete keys on the other nodes now",
 	"escrow.drop":       "Remove key from escrow",
+	"escrow.take":       "Keep key in escrow",
+	"key.create":        "Create key with escrow",
+	"key.import":        "Import key with escrow",
 }
 
 func approvalPage(c *call) error { return showApproval(c, nil) }

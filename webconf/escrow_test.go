@@ -74,3 +74,66 @@ func TestEscrowPages(t *testing.T) {
 	sofie.post(page+"/remove", "name", "root").wants(t, http.StatusUnprocessableEntity, "Enter root-2026 to confirm.")
 	sofie.follow(sofie.post(page+"/remove", "name", "root-2026")).wants(t, http.StatusOK, "The key root-2026 is no longer in escrow.")
 }
+
+// Where others must approve that keys leave their token or are destroyed, that holds for escrow, too.
+func TestEscrowUnderPolicies(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	a.slot(t, "CA", cluster.Generated)
+	a.slot(t, "vault", cluster.Generated)
+	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: cluster.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
+	apply := func(cmd cluster.Command) {
+		t.Helper()
+		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {
+			t.Fatal(err)
+		}
+	}
+	kept := func(want int) {
+		t.Helper()
+		if got := len(a.State().Escrow.Keys); got != want {
+			t.Fatalf("%d keys are in escrow, want %d", got, want)
+		}
+	}
+	apply(&cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts})
+	apply(&cluster.SetPolicy{Act: "sync.build", Needs: 1, Role: cluster.Auditor})
+	apply(&cluster.SetPolicy{Act: "key.destroy", Needs: 1, Role: cluster.Auditor})
+	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "first")).wants(t, http.StatusOK, "Used for new keys")
+
+	create := []string{"label", "root-2026", "type", issuing.DefaultType, "escrow", "yes"}
+	request := carl.post("/slots/CA/new-key", create...).location()
+	vera.get(request).wants(t, http.StatusOK, "Create key with escrow", "root-2026", "first", "vault")
+	kept(0)
+	vera.approves(request)
+	carl.follow(carl.post("/slots/CA/new-key", create...)).wants(t, http.StatusOK, "The key root-2026 was created on node1.")
+	kept(1)
+
+	// An approval is for one master escrow key.
+	carl.follow(carl.post("/slots/CA/new-key", "label", "tls", "type", issuing.DefaultType)).wants(t, http.StatusOK, "The key tls was created on node1.")
+	fp := a.fingerprint(t, "tls")
+	take := "/coverage/CA/" + fp + "/escrow"
+	vera.approves(carl.post(take).location())
+	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "second", "active", "yes")).wants(t, http.StatusOK, "second")
+	request = carl.post(take).location()
+	vera.get(request).wants(t, http.StatusOK, "Keep key in escrow", "tls", "second")
+	kept(1)
+	vera.approves(request)
+	carl.follow(carl.post(take)).wants(t, http.StatusOK, "The key is in escrow.")
+	carl.post(take).wants(t, http.StatusUnprocessableEntity, "a policy protects that copy")
+
+	request = sofie.post("/escrow/keys/"+fp+"/remove", "name", "tls").location()
+	vera.get(request).wants(t, http.StatusOK, "Remove key from escrow", "tls")
+	kept(2)
+	vera.approves(request)
+	kept(1)
+
+	// A member registers another public key under the fingerprint that approvers know.
+	escrow := a.State().Escrow
+	second, first := escrow.ActiveMaster(), escrow.Keys[a.fingerprint(t, "root-2026")].Master
+	apply(&cluster.RemoveMaster{Key: second})
+	apply(&cluster.AddMaster{Key: second, Slot: "vault", Label: "second", Public: escrow.Masters[first].Public, Active: true})
+	vera.approves(carl.post(take).location())
+	carl.post(take).wants(t, http.StatusUnprocessableEntity, "does not match its fingerprint")
+	kept(1)
+}

@@ -93,7 +93,11 @@ func whereDone(a approvals.View) string {
 		return "/new-slot?label=" + url.QueryEscape(name)
 	case a.Act == "escrow.recover":
 		return paths.Escrow
-	case strings.HasPrefix(a.Act, "key."):
+	case a.Act == "key.create":
+		return paths.Slot(name) + "/new-key"
+	case a.Act == "key.import":
+		return paths.Slot(name) + "/import-key"
+	case strings.HasPrefix(a.Act, "key."), a.Act == "escrow.take":
 		return situation.KeyFilter{Slot: name}.Path("/coverage")
 	case kind == "slot":
 		return paths.Slot(name)

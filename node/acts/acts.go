@@ -36,8 +36,9 @@ type Act struct {
 	Detail     string
 
 	Kinds  []string       // of the keys that it is about: what the slot is for says whether that may be
-	Key    cluster.ActKey // that gets a certificate
+	Key    cluster.ActKey // that gets a certificate, or goes into escrow
 	Signer string         // slot with whose CA key it signs, where that is not the key itself
+	Escrow string         // fingerprint of the master escrow key for which it wraps a key
 }
 
 // slot is the label of the slot that the act is about, "" where it is not about one.
@@ -70,7 +71,7 @@ func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *clust
 
 // Begin is the first record of an act.
 func (a Act) Begin(id string) *cluster.BeginAct {
-	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(), Kinds: a.Kinds, Signer: a.Signer}
+	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(), Kinds: a.Kinds, Signer: a.Signer, Escrow: a.Escrow}
 	if a.Key.Fingerprint != "" {
 		begin.Keys = []cluster.ActKey{a.Key}
 	}

@@ -42,8 +42,9 @@ func read(e cluster.Escrowed) (w wrapped, err error) {
 	return w, nil
 }
 
-// Ready refuses a key that is to be created with escrow where it could not be kept: before there is such a key.
-func (e *Escrow) Ready(_ context.Context, slot string) error {
+// Prepare names the active master escrow key in an act that takes a key into escrow, so that an approval covers where the key goes.
+// It refuses where a key of the slot could not be kept.
+func (e *Escrow) Prepare(slot string, act *acts.Act) error {
 	s := e.h.State()
 	if err := s.CheckEscrow(slot, e.h.Name()); err != nil {
 		return acts.Refusing(err)
@@ -51,16 +52,22 @@ func (e *Escrow) Ready(_ context.Context, slot string) error {
 	if !coverage.ForBackups(s.Slots[slot].Seats[e.h.Name()]) {
 		return acts.Refuse("keys of slot %q cannot be in escrow, because its HSM does not wrap keys by ECDH: create the key without escrow, and see that backups of the HSM exist", slot)
 	}
-	_, err := e.opener(s, s.Escrow.ActiveMaster())
+	act.Escrow = s.Escrow.ActiveMaster()
+	master := s.Escrow.Masters[act.Escrow]
+	act.Detail += fmt.Sprintf(", into escrow for the master escrow key %q (fingerprint %s) of slot %q", master.Label, acts.Short(act.Escrow), master.Slot)
+	_, err := e.opener(s, act.Escrow)
 	return err
 }
 
 // Keep takes a key on a token of this node into escrow. It counts once an HSM with the master escrow key has opened it, and the key has
 // signed there: a copy that does not open would be noticed on the day when it is needed.
-func (e *Escrow) Keep(ctx context.Context, actor cluster.Actor, slot string, token *hsm.Token, key hsm.Key, kind string) error {
-	s := e.h.State()
-	master := s.Escrow.ActiveMaster()
-	w, err := e.wrap(ctx, slot, token, key, s.Escrow.Masters[master].Public)
+func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm.Token, key hsm.Key, kind string) error {
+	master := act.Escrow
+	point := e.h.State().Escrow.Masters[master].Public
+	if !hasFingerprint(point, master) {
+		return acts.Refuse("the master escrow key %s was removed, or its public key does not match its fingerprint: activate another one", acts.Short(master))
+	}
+	w, err := e.wrap(ctx, slot, token, key, point)
 	if err != nil {
 		return err
 	}
@@ -72,7 +79,7 @@ func (e *Escrow) Keep(ctx context.Context, actor cluster.Actor, slot string, tok
 		return err
 	}
 	_, err = e.h.Cluster.Apply(ctx, &cluster.PutEscrowed{Key: keyforms.Fingerprint(key),
-		Escrowed: cluster.Escrowed{Slot: slot, Label: key.Label, Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}, actor)
+		Escrowed: cluster.Escrowed{Slot: slot, Label: hsm.Shown(key.Label), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}, act.Actor)
 	return err
 }
 

@@ -3,7 +3,9 @@ package escrow
 import (
 	"context"
 	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/x509"
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -55,6 +57,17 @@ func pointOf(key hsm.Key) ([]byte, error) {
 		return nil, fmt.Errorf("a key of the type %s", key.Kind())
 	}
 	return ec.Bytes()
+}
+
+// hasFingerprint reports whether a point is the public key with that fingerprint. People compare the fingerprint, and keys are wrapped
+// for the point.
+func hasFingerprint(point []byte, fingerprint string) bool {
+	public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P521(), point)
+	if err != nil {
+		return false
+	}
+	der, err := x509.MarshalPKIXPublicKey(public)
+	return err == nil && syncpkg.Key{Public: der}.Fingerprint() == fingerprint
 }
 
 // tryMaster has a new master escrow key open what is wrapped for it.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -13,8 +14,8 @@ import (
 // Take takes a key into escrow that is on this node's token already. If it is in escrow, its certificates and its master escrow key are
 // those of today from then on.
 func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
-	if err := e.Ready(ctx, slot); err != nil {
-		return err
+	if err := e.h.State().CheckReplaceEscrowed(fingerprint); err != nil {
+		return acts.Refusing(err)
 	}
 	kind := e.h.State().KeyKind(slot, fingerprint)
 	if kind == cluster.UseEscrow {
@@ -36,7 +37,11 @@ func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprin
 			return acts.Refuse("the key %q cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
 		act := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot, Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", k.Label, acts.Short(fingerprint), e.h.Name())}
-		return e.h.Acts.Do(ctx, act, func() error { return e.Keep(ctx, actor, slot, token, k, kind) })
+		act.Key = cluster.ActKey{Fingerprint: fingerprint, Label: hsm.Shown(k.Label)}
+		if err := e.Prepare(slot, &act); err != nil {
+			return err
+		}
+		return e.h.Acts.Do(ctx, act, func() error { return e.Keep(ctx, act, slot, token, k, kind) })
 	}
 	return acts.Refuse("%s does not have the key: do this on a node that has it", e.h.Name())
 }

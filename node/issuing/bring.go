@@ -106,11 +106,6 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	if err != nil {
 		return Created{}, err
 	}
-	if b.Escrow {
-		if err := i.Escrow.Ready(ctx, slot); err != nil {
-			return Created{}, err
-		}
-	}
 	transport, err := i.receiver(ctx, slot)
 	if err != nil {
 		return Created{}, err
@@ -134,12 +129,18 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 			return Created{}, acts.Refuse("this key is already in slot %q, with the label %q", slot, hsm.Shown(k.Label))
 		}
 	}
-	detail := fmt.Sprintf("%s key %q, ID %x (fingerprint %s), from a file, on node/%s", made.Type, b.Label, key.ID, acts.Short(made.Fingerprint), i.h.Name())
-	err = i.do(ctx, slot, acts.Act{Actor: actor, Name: "key.import", Detail: detail, Kinds: []string{what}}, func(ctx context.Context) error {
+	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what},
+		Detail: fmt.Sprintf("%s key %s (fingerprint %s), from a file, on node/%s", made.Type, b.names(key.ID), acts.Short(made.Fingerprint), i.h.Name())}
+	if b.Escrow {
+		if err := i.Escrow.Prepare(slot, &act); err != nil {
+			return Created{}, err
+		}
+	}
+	err = i.do(ctx, slot, act, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
 		err := b.unwrap(ctx, token, transport, key)
 		if err == nil && b.Escrow {
-			err = i.keepBrought(ctx, actor, slot, token, b.Public, what)
+			err = i.keepBrought(ctx, act, slot, token, b.Public, what)
 		}
 		return err
 	})

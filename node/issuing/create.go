@@ -48,6 +48,14 @@ type NewKey struct {
 	Escrow bool `json:"escrow,omitempty"`
 }
 
+// names returns label and ID for the audit log. With escrow, a random ID is left out: the act may need approval, and is then repeated.
+func (n NewKey) names(id []byte) string {
+	if n.Escrow && n.ID == "" {
+		return fmt.Sprintf("%q", n.Label)
+	}
+	return fmt.Sprintf("%q, ID %x", n.Label, id)
+}
+
 // A Created key is where it is, and how it is found there.
 type Created struct {
 	Slot        string `json:"slot"`
@@ -90,19 +98,19 @@ func (i *Issuing) Create(ctx context.Context, actor cluster.Actor, slot string, 
 	if err != nil {
 		return Created{}, err
 	}
+	act := acts.Act{Actor: actor, Name: "key.create", Kinds: []string{what}, Detail: fmt.Sprintf("%s key %s, on node/%s", kindOf(spec), n.names(spec.ID), i.h.Name())}
 	if n.Escrow {
-		if err := i.Escrow.Ready(ctx, slot); err != nil {
+		if err := i.Escrow.Prepare(slot, &act); err != nil {
 			return Created{}, err
 		}
 	}
-	detail := fmt.Sprintf("%s key %q, ID %x, on node/%s", kindOf(spec), spec.Label, spec.ID, i.h.Name())
-	return i.Generate(ctx, slot, acts.Act{Actor: actor, Name: "key.create", Detail: detail, Kinds: []string{what}}, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
+	return i.Generate(ctx, slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		i.slots.Intend(keyforms.Fingerprint(key), what)
 		if !n.Uncertified {
 			i.expect(ctx, token, key, pkix.Name{CommonName: clipped(spec.Label, maxCommonName)})
 		}
 		if n.Escrow {
-			return i.Escrow.Keep(ctx, actor, slot, token, key, what)
+			return i.Escrow.Keep(ctx, act, slot, token, key, what)
 		}
 		return nil
 	})

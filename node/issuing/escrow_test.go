@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -19,8 +18,8 @@ import (
 // full is an escrow that takes no key.
 type full struct{ kept int }
 
-func (*full) Ready(context.Context, string) error { return nil }
-func (f *full) Keep(_ context.Context, _ cluster.Actor, _ string, _ *hsm.Token, key hsm.Key, _ string) error {
+func (*full) Prepare(string, *acts.Act) error { return nil }
+func (f *full) Keep(_ context.Context, _ acts.Act, _ string, _ *hsm.Token, key hsm.Key, _ string) error {
 	f.kept++
 	if key.Class != hsm.PrivateKey || len(key.Public) == 0 {
 		return nil

@@ -35,8 +35,8 @@ type Slots interface {
 
 // Escrow keeps keys for the day when their tokens have lost them.
 type Escrow interface {
-	Ready(ctx context.Context, slot string) error // refuses where it could not keep a key of the slot
-	Keep(ctx context.Context, actor cluster.Actor, slot string, token *hsm.Token, key hsm.Key, kind string) error
+	Prepare(slot string, act *acts.Act) error // names the master escrow key in the act, or refuses where no key of the slot can be kept
+	Keep(ctx context.Context, act acts.Act, slot string, token *hsm.Token, key hsm.Key, kind string) error
 }
 
 func New(h *acts.Host, slots Slots) *Issuing {

@@ -13,7 +13,7 @@ import (
 )
 
 // keepBrought takes a key into escrow that was just imported.
-func (i *Issuing) keepBrought(ctx context.Context, actor cluster.Actor, slot string, token *hsm.Token, public []byte, kind string) error {
+func (i *Issuing) keepBrought(ctx context.Context, act acts.Act, slot string, token *hsm.Token, public []byte, kind string) error {
 	o, err := token.Objects(ctx, 0, true)
 	if err != nil {
 		return err
@@ -22,8 +22,8 @@ func (i *Issuing) keepBrought(ctx context.Context, actor cluster.Actor, slot str
 		if k.Class != hsm.PrivateKey || !bytes.Equal(k.Public, public) {
 			continue
 		}
-		if err := i.Escrow.Keep(ctx, actor, slot, token, k, kind); err != nil {
-			return i.undo(ctx, actor, slot, token, k, err)
+		if err := i.Escrow.Keep(ctx, act, slot, token, k, kind); err != nil {
+			return i.undo(ctx, act.Actor, slot, token, k, err)
 		}
 		return nil
 	}
