@@ -15,7 +15,7 @@ TEST_PKGS := iproute2 libnss3 libnss3-tools jose jq chromium fonts-inter default
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-packages test-daemons race soak crash upgrade-test short fuzz load bench bench-cluster sim size screenshots staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-packages test-daemons race soak crash upgrade-test short fuzz load bench bench-cluster bench-sizes sim size screenshots staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -69,8 +69,11 @@ load: deps-demo ## crowds and attackers at one node for LOADTIME (default 30s), 
 bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 20 minutes
 	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
 
-bench: bench-cluster ## that, and export, import, backups and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
-	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Detect|Backup|Signing' -benchtime 1x -timeout 30m ./bench
+bench-sizes: deps-demo ## detection, import and synchronization with 100 to 5,000 objects on a token: to bench/RESULTS.md, in 10 minutes
+	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
+
+bench: bench-cluster bench-sizes ## both, and export, import, backups and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
+	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Backup|Signing' -benchtime 1x -timeout 30m ./bench
 
 sim: ## 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100 in each) and SIM_NODES say how large
 	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node

@@ -162,6 +162,23 @@ func (t *Token) find(class uint, id []byte) (pkcs11.ObjectHandle, error) {
 	return found[0], nil
 }
 
+// ReadNames finds all objects and reads their labels and IDs, which is the only way in PKCS#11 to notice that one was renamed.
+func (t *Token) ReadNames() error {
+	if err := t.bare.ctx.FindObjectsInit(t.s, nil); err != nil {
+		return err
+	}
+	all, _, err := t.bare.ctx.FindObjects(t.s, 100_000)
+	if err := errors.Join(err, t.bare.ctx.FindObjectsFinal(t.s)); err != nil {
+		return err
+	}
+	for _, h := range all {
+		if _, err := t.bare.ctx.GetAttributeValue(t.s, h, []*pkcs11.Attribute{attr(pkcs11.CKA_LABEL, nil), attr(pkcs11.CKA_ID, nil)}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Sign signs a digest with an EC key of the token, found by its ID as an application finds it.
 func (t *Token) Sign(id, digest []byte) ([]byte, error) {
 	t.bare.mu.Lock()

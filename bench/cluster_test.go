@@ -8,12 +8,8 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -22,8 +18,6 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"golang.org/x/sys/unix"
 )
-
-var resultsFile = flag.String("results", "", "`file` that BenchmarkCluster writes its table to")
 
 var fullLoad = flag.Duration("fullload", 10*time.Minute, "how long clients write through all nodes at the end of BenchmarkCluster")
 
@@ -36,7 +30,7 @@ func BenchmarkCluster(b *testing.B) {
 		f.start(b, d)
 	}
 	f.settled(b)
-	t := &table{load: loadAverage()}
+	t := newTable("Cluster", "`make bench-cluster`: three daemons with a worker each on one machine, SoftHSM2, real flushes.")
 	for _, part := range []struct {
 		name string
 		run  func(*testing.B, *table)
@@ -62,65 +56,7 @@ func BenchmarkCluster(b *testing.B) {
 			return // a table with gaps replaces none
 		}
 	}
-	b.Log("\n" + t.String())
-	if *resultsFile != "" {
-		if err := os.WriteFile(*resultsFile, []byte(t.String()), 0o644); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-// A table is what RESULTS.md says.
-type table struct {
-	load string
-	rows [][4]string // what, measured, floor or aim, ratio
-}
-
-func (t *table) add(what, measured, beside, ratio string) {
-	t.rows = append(t.rows, [4]string{what, measured, beside, ratio})
-}
-
-// against adds a row for something that has a median and a worst case that it should keep to.
-func (t *table) against(what string, took []time.Duration, median, worst time.Duration) {
-	slices.Sort(took)
-	mid, last := took[len(took)/2], took[len(took)-1]
-	t.add(what, fmt.Sprintf("median %s, worst %s of %d", ms(mid), ms(last), len(took)), fmt.Sprintf("aim %s, worst %s", ms(median), ms(worst)),
-		fmt.Sprintf("%.2f, %.2f", mid.Seconds()/median.Seconds(), last.Seconds()/worst.Seconds()))
-}
-
-func ms(d time.Duration) string { return strconv.FormatFloat(d.Seconds()*1e3, 'g', 3, 64) + " ms" }
-
-func (t *table) String() string {
-	var out strings.Builder
-	run := func(name string, args ...string) string {
-		text, _ := exec.Command(name, args...).Output()
-		return strings.TrimSpace(string(text))
-	}
-	fmt.Fprintf(&out, "# What the cluster costs\n\nWritten by `make bench-cluster`; do not edit. Three daemons with a worker each on one machine, SoftHSM2, real flushes.\n"+
-		"Compare ratios: absolute times are those of this machine in these minutes.\n\n"+
-		"- Commit: %s\n- Machine: %d cores (%s), %s on %s, %s\n- Load average (1, 5, 15 minutes): %s before, %s after. "+
-		"Above %d, other programs were at work, and all times are longer than on a quiet machine.\n\n| what | measured | floor or aim | ratio |\n|---|---|---|---|\n",
-		run("git", "describe", "--always", "--dirty"), runtime.NumCPU(), processor(), run("findmnt", "-no", "FSTYPE", "-T", os.TempDir()),
-		run("findmnt", "-no", "SOURCE", "-T", os.TempDir()), runtime.Version(), t.load, loadAverage(), runtime.NumCPU())
-	for _, r := range t.rows {
-		fmt.Fprintf(&out, "| %s |\n", strings.Join(r[:], " | "))
-	}
-	return out.String()
-}
-
-func loadAverage() string {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		return "unknown"
-	}
-	return strings.Join(strings.Fields(string(text))[:3], ", ")
-}
-
-func processor() string {
-	text, _ := os.ReadFile("/proc/cpuinfo")
-	_, name, _ := strings.Cut(string(text), "model name\t: ")
-	name, _, _ = strings.Cut(name, "\n")
-	return name
+	t.save(b)
 }
 
 // failOver takes the leader away, again and again, and measures until another daemon's API has accepted a write.

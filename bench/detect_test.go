@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,45 +19,42 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// BenchmarkDetect measures how long it takes until the cluster knows what another program did to a token of 100,
-// 1,000 and 5,000 objects, and what the looks cost while nothing happens: computing of daemon and worker together,
-// with all else that a node does.
-//
-// Between two changes the node comes to rest, since it looks more often while something happens.
-func BenchmarkDetect(b *testing.B) {
+// detection measures how long it takes until the cluster knows what another program did to a token, and what daemon and worker
+// compute while nothing happens. rest is the least pause between two changes.
+func detection(b *testing.B, t *table, objects int, rest time.Duration) {
 	d := newDetector(b)
-	for _, c := range []struct {
-		objects, changes int
-		idle, rest       time.Duration // rest is more than two looks apart
-	}{
-		{100, 50, 20 * time.Second, time.Second},
-		{1000, 12, 30 * time.Second, 6 * time.Second},
-		{5000, 6, 60 * time.Second, 30 * time.Second},
-	} {
-		b.Run(fmt.Sprint(c.objects), func(b *testing.B) {
-			for b.Loop() {
-				d.fill(b, c.objects)
-				time.Sleep(c.rest)
-				b.ReportMetric(100*d.idle(b, c.idle), "cpu-%")
-				var took []time.Duration
-				for i := range c.changes {
-					time.Sleep(c.rest + rand.N(c.rest))
-					took = append(took, d.change(b, i))
-				}
-				slices.Sort(took)
-				b.ReportMetric(took[len(took)/2].Seconds()*1e3, "median-ms")
-				b.ReportMetric(took[len(took)-1].Seconds()*1e3, "max-ms")
-			}
-		})
+	d.fill(b, objects)
+	time.Sleep(15 * time.Second) // a node looks more often for a while after a change
+	idle := 100 * d.idle(b, 30*time.Second)
+	t.add(fmt.Sprintf("%d objects: idle single node with worker, part of one core", objects), fmt.Sprintf("%.1f %%", idle), "aim 2 %", fmt.Sprintf("%.2f", idle/2))
+	var created, changed []time.Duration
+	for i := range 20 {
+		time.Sleep(rest + rand.N(rest))
+		if took := d.change(b, i); i%5 == 0 {
+			created = append(created, took)
+		} else {
+			changed = append(changed, took)
+		}
 	}
+	bare, err := OpenBare(d.soft.Path, d.soft.Env["SOFTHSM2_CONF"], b.TempDir())
+	if err != nil {
+		b.Fatal(err)
+	}
+	token, err := bare.Open("detect", code)
+	if err != nil {
+		b.Fatal(err)
+	}
+	floor := fastest(b, token.ReadNames)
+	t.beside(fmt.Sprintf("%d objects: a new key is detected", objects), created, "read all labels and IDs", floor)
+	t.beside(fmt.Sprintf("%d objects: a new name or certificate, or a deletion, is detected", objects), changed, "read all labels and IDs", floor)
 }
 
 // A detector is a node with one slot, and another program that uses the token.
 type detector struct {
-	m       *node.Member
-	other   *hsmtest.Foreign
-	objects int
-	made    int
+	m     *node.Member
+	other *hsmtest.Foreign
+	soft  hsm.Config
+	made  int
 }
 
 func newDetector(b *testing.B) *detector {
@@ -75,19 +71,17 @@ func newDetector(b *testing.B) *detector {
 	b.Cleanup(n.Close)
 	c := &benchCluster{}
 	c.join(b, n)
-	d := &detector{m: c.nodes[0]}
+	d := &detector{m: c.nodes[0], soft: hsm.Config{Path: soft.Path, Env: soft.Env}}
 	if err := d.m.Slots.Create(b.Context(), console, node.NewSlot{Label: "detect", Mode: cluster.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
-	d.other = hsmtest.NewForeign(b, hsm.Config{Path: soft.Path, Env: soft.Env}, "detect", code)
+	d.other = hsmtest.NewForeign(b, d.soft, "detect", code)
 	return d
 }
 
 // fill brings the token to so many objects: two for each key.
 func (d *detector) fill(b *testing.B, objects int) {
-	keys := (objects - d.objects) / 2
-	d.other.Make(fmt.Appendf(nil, "filled to %d", objects), "filler", keys)
-	d.objects = objects
+	d.other.Make(fmt.Appendf(nil, "filled to %d", objects), "filler", objects/2)
 	d.await(b, func(held map[string]cluster.Held) bool { return len(held) >= objects/2 })
 }
 

@@ -100,8 +100,9 @@ func free(b *testing.B) string {
 	return ln.Addr().String()
 }
 
-// measure runs the floor and the product on fresh tokens, one after the other, and reports both.
-func (c *benchCluster) measure(b *testing.B, kind string, n, round int) {
+// measure runs the floor and the product on fresh tokens, one after the other, and reports both. It returns the slot, and the times
+// of the import.
+func (c *benchCluster) measure(b *testing.B, kind string, n, round int) (slot string, product, floor time.Duration) {
 	b.StopTimer()
 	label := fmt.Sprintf("%s %d/%d", kind, n, round)
 	// Both nodes have a token that the product will use, and one for the floor.
@@ -164,6 +165,7 @@ func (c *benchCluster) measure(b *testing.B, kind string, n, round int) {
 	b.ReportMetric(per(took), "ms/key-import")
 	b.ReportMetric(float64(took)/float64(floorImport), "ratio-import")
 	b.ReportMetric(float64(size.Size())/float64(n), "B/key-file")
+	return label, took, floorImport
 }
 
 // reopen makes the bare programs see tokens that were made after they loaded SoftHSM.

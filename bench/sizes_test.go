@@ -1,0 +1,60 @@
+package bench
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// BenchmarkSizes measures detection, import and synchronization on tokens of 100, 1,000 and 5,000 objects, beside the bare PKCS#11 calls.
+func BenchmarkSizes(b *testing.B) {
+	t := newTable("Slots by size", "`make bench-sizes`: nodes in one process with a worker each, SoftHSM2, P-256 key pairs of two objects each. The floor is measured in the same run.")
+	for _, size := range []struct {
+		objects int
+		rest    time.Duration
+	}{{100, time.Second}, {1000, 2 * time.Second}, {5000, 4 * time.Second}} {
+		if !b.Run(fmt.Sprint("Detect/", size.objects), func(b *testing.B) { detection(b, t, size.objects, size.rest) }) ||
+			!b.Run(fmt.Sprint("Copy/", size.objects), func(b *testing.B) { copying(b, t, size.objects, size.rest) }) {
+			return // an incomplete table is not saved
+		}
+	}
+	t.save(b)
+}
+
+// copying fills the token of a second node with one package, and then has single keys synchronized automatically.
+func copying(b *testing.B, t *table, objects int, rest time.Duration) {
+	c := newCluster(b, 2)
+	slot, imported, unwrapped := c.measure(b, "P-256", objects/2, 0)
+	t.beside(fmt.Sprintf("%d objects: import of all, with proofs and receipt", objects), []time.Duration{imported}, "`C_UnwrapKey` for each key", unwrapped)
+
+	if err := c.nodes[0].Sync.SetPolicy(b.Context(), console, slot, cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
+		b.Fatal(err)
+	}
+	maker, user := c.token(b, 0, slot), c.token(b, 1, slot)
+	floor := fastest(b, func() error {
+		_, err := user.Sign([]byte("key 0000"), make([]byte, 32))
+		return err
+	})
+	var took []time.Duration
+	for i := range 9 {
+		time.Sleep(rest)
+		took = append(took, travel(b, maker, user, fmt.Appendf(nil, "new %d", i)))
+	}
+	t.beside(fmt.Sprintf("%d objects: from a new key to its first signature on another node", objects), took, "find a key and sign", floor)
+}
+
+// fastest returns the shortest time of three calls. The first one fills the module's caches.
+func fastest(b *testing.B, f func() error) time.Duration {
+	var took []time.Duration
+	for range 3 {
+		began := time.Now()
+		if err := f(); err != nil {
+			b.Fatal(err)
+		}
+		took = append(took, time.Since(began))
+	}
+	return slices.Min(took)
+}
