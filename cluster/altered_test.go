@@ -19,7 +19,8 @@ func TestAlteredCommands(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for range 500 {
+		fields := reflect.TypeOf(st.cmd).Elem().NumField()
+		for range max(300, 40*fields*fields) { // most pairs of fields
 			cmd, err := decodeCommand(st.cmd.Kind(), original)
 			if err != nil {
 				t.Fatal(err)
