@@ -262,7 +262,7 @@ func wrongUploads(t *testing.T, b *browser, file string) {
 	t.Helper()
 	for _, c := range []struct{ field, name, content, want string }{
 		{"package", "x.keyferry", file[:len(file)/2], "The package is refused"},
-		{"package", "x.keyferry", file[:len(file)-1] + "x", "The package is refused"},
+		{"package", "x.keyferry", file[:len(file)-1] + string([]byte{^file[len(file)-1]}), "The package is refused"},
 		{"package", "x.iso", strings.Repeat("not a package\n", 100_000), "The package is refused"},
 		{"package", "x.keyferry", "", "The package is refused"},
 		{"package", "x.zip", "PK\x03\x04 and so on", "The package is refused: the file is a ZIP archive"},
