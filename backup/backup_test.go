@@ -147,7 +147,10 @@ func TestCutOff(t *testing.T) {
 			t.Fatalf("%d of %d bytes: %v", n, len(b), err)
 		}
 	}
-	for _, n := range []int{len(b) - 1, len(b) - block, len(b) - 2*block} {
+	if _, err := read([]byte("a short file of another kind\n")); !errors.Is(err, errNoTar) {
+		t.Errorf("a short file that is no backup: %v", err)
+	}
+	for _, n := range []int{1, len(b) - 1, len(b) - block, len(b) - 2*block} {
 		if _, err := read(b[:n]); !errors.Is(err, ErrCutOff) {
 			t.Fatalf("%d of %d bytes: %v", n, len(b), err)
 		}

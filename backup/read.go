@@ -30,6 +30,8 @@ type File struct {
 // ErrCutOff says that the end of a backup is missing.
 var ErrCutOff = errors.New("the file ends too early: it was not copied completely")
 
+var errNoTar = errors.New("this is not a backup of Keyferry: it is not a tar file")
+
 // Read checks a whole backup without opening anything in it: its form, all digests, the certificates as of the time when
 // it was created, and the signature. It needs no recovery code.
 func Read(from io.ReaderAt, size int64) (*File, error) {
@@ -203,6 +205,11 @@ func (r *reader) head(name string) (*tar.Header, error) {
 	if r.size == 0 {
 		return nil, errors.New("the file is empty")
 	}
+	if r.size < block { // a tar begins with the name of its first file
+		if b, err := r.bytes(min(r.size, int64(len(name)))); err == nil && string(b) != name[:len(b)] {
+			return nil, errNoTar
+		}
+	}
 	b, err := r.bytes(block)
 	if err != nil {
 		return nil, err
@@ -212,7 +219,7 @@ func (r *reader) head(name string) (*tar.Header, error) {
 	}
 	h, err := tar.NewReader(bytes.NewReader(b)).Next()
 	if err != nil && r.at == block {
-		return nil, errors.New("this is not a backup of Keyferry: it is no tar file")
+		return nil, errNoTar
 	} else if err != nil {
 		return nil, fmt.Errorf("the backup is damaged before %s", name)
 	}
