@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -39,6 +40,7 @@ type HSMs struct {
 
 	looking sync.Mutex // at this node's own
 	mine    Report
+	mineAt  uint64 // index of the state when mine was created
 
 	mu     sync.Mutex
 	told   map[string]Report    // by node
@@ -79,7 +81,8 @@ func (o *HSMs) look(ctx context.Context, now bool) Report {
 	if now {
 		age = ownAgeNow
 	}
-	if time.Since(o.mine.Time) > age {
+	if index := o.h.State().Index; index != o.mineAt || time.Since(o.mine.Time) > age { // slots and certificates may have changed
+		o.mineAt = index
 		o.mine = Report{Node: o.h.Node, Time: time.Now().UTC(), HSMs: o.own(ctx, now)}
 	}
 	return o.mine
@@ -101,8 +104,13 @@ func (o *HSMs) Serve(w http.ResponseWriter, r *http.Request) {
 func (o *HSMs) Watch(ctx context.Context) {
 	tick := time.NewTicker(askSoon)
 	defer tick.Stop()
+	before := o.h.State().Slots
 	for {
-		o.ask(ctx, func(node string) bool { return time.Since(o.asked[node]) > askEvery }, Path)
+		slots := o.h.State().Slots
+		o.ask(ctx, func(node string) bool {
+			return time.Since(o.asked[node]) > askEvery || seatChanged(before, slots, node)
+		}, Path)
+		before = slots
 		o.forget()
 		select {
 		case <-tick.C:
@@ -110,6 +118,16 @@ func (o *HSMs) Watch(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// seatChanged reports whether a node has a new token in a slot, or one whose state has changed.
+func seatChanged(before, now map[string]cluster.Slot, node string) bool {
+	for label, slot := range now {
+		if !reflect.DeepEqual(slot.Seats[node], before[label].Seats[node]) {
+			return true
+		}
+	}
+	return false
 }
 
 // ask asks the nodes that are online and due.

@@ -123,14 +123,16 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 			if !has {
 				continue
 			}
+			// A working token may be missing from the report: it is newer, or the node runs an older program and reports nothing.
+			unreported := !told.After(seat.Since) && seat.State != cluster.Broken
 			i := slices.IndexFunc(hsms, func(h HSM) bool { return h.Module == seat.Module })
 			if i < 0 {
-				i, hsms = len(hsms), append(hsms, HSM{Module: seat.Module, Up: told.IsZero() && seat.State != cluster.Broken})
+				i, hsms = len(hsms), append(hsms, HSM{Module: seat.Module, Up: unreported})
 			}
 			h := &hsms[i]
 			j := slices.IndexFunc(h.Tokens, func(t Token) bool { return t.Serial == seat.Serial })
-			if j < 0 { // nodes that run an older program tell nothing of their tokens
-				j, h.Tokens = len(h.Tokens), append(h.Tokens, Token{Serial: seat.Serial, Connected: told.IsZero() && seat.State != cluster.Broken})
+			if j < 0 {
+				j, h.Tokens = len(h.Tokens), append(h.Tokens, Token{Serial: seat.Serial, Connected: unreported})
 			}
 			t := &h.Tokens[j]
 			t.Slot, t.Connected = label, t.Connected && h.Up && online

@@ -69,3 +69,19 @@ func TestList(t *testing.T) {
 		t.Error("what the nodes told was changed")
 	}
 }
+
+// A slot that is newer than the last report of its node is not shown as disconnected.
+func TestSlotNewerThanReport(t *testing.T) {
+	told := time.Now()
+	reports := map[string]Report{"n1": {Node: "n1", Time: told, HSMs: []HSM{{Module: "hsm", Up: true}}}}
+	for after, want := range map[time.Duration]int{time.Second: 1, -time.Second: 0} {
+		seat := cluster.Seat{Node: "n1", Module: "hsm", Serial: "11", State: cluster.Active, Since: told.Add(after)}
+		s := &cluster.State{Nodes: map[string]cluster.Node{"n1": {}}, Slots: map[string]cluster.Slot{"ca": {Seats: map[string]cluster.Seat{"n1": seat}}}}
+		if o := list(s, reports, func(string) bool { return true }); o.Connected != want || o.Open != want {
+			t.Errorf("opened %v after the report: %d connected, %d open, want %d", after, o.Connected, o.Open, want)
+		}
+		if !seatChanged(nil, s.Slots, "n1") || seatChanged(nil, s.Slots, "n2") || seatChanged(s.Slots, s.Slots, "n1") {
+			t.Error("only the node with a new token is to be asked again")
+		}
+	}
+}
