@@ -1,6 +1,7 @@
 package escrow
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -79,8 +80,13 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 		return err
 	}
 	_, err = e.h.Cluster.Apply(ctx, &cluster.PutEscrowed{Key: keyforms.Fingerprint(key),
-		Escrowed: cluster.Escrowed{Slot: slot, Label: hsm.Shown(key.Label), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}, act.Actor)
+		Escrowed: cluster.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}, act.Actor)
 	return err
+}
+
+// label is the name of a key in escrow. People type it, so a key without a label is named by its fingerprint.
+func label(key hsm.Key) string {
+	return cmp.Or(hsm.Shown(cmp.Or(key.Label, key.Alias)), keyforms.Fingerprint(key)[:16])
 }
 
 // wrap wraps a key inside its token.

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -108,7 +109,7 @@ func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, e
 			return a, err
 		}
 		defer exp.Close()
-		return a, sign(ctx, exp, q.Try.Key)
+		return a, prove(ctx, exp, q.Try.Key)
 	}
 	s, act := e.begun(ctx, q.Act)
 	kept, there := s.Escrow.Keys[act.Recovers]
@@ -171,8 +172,8 @@ func (e *Escrow) open(ctx context.Context, s *cluster.State, master string, w wr
 	return nil, acts.Refuse("the master escrow key %q is not on the token of %s any more", m.Label, e.h.Name())
 }
 
-// sign has a key prove itself as an object of the session, by a challenge that no other node chooses.
-func sign(ctx context.Context, exp *hsm.Export, k syncpkg.Key) error {
+// prove has a key prove itself as an object of the session, by a challenge that no other node chooses.
+func prove(ctx context.Context, exp *hsm.Export, k syncpkg.Key) error {
 	in, err := keyforms.Incoming(k)
 	if err != nil {
 		return err
@@ -180,11 +181,11 @@ func sign(ctx context.Context, exp *hsm.Export, k syncpkg.Key) error {
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
 	tried, err := exp.Try(ctx, challenge, []hsm.Incoming{in})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case tried[0].Err != nil:
-		return tried[0].Err
 	}
-	return hsm.VerifyProof(k.Public, challenge, tried[0].Proof)
+	if r := keysync.Judge(k, challenge, tried[0]); r.Result != syncpkg.Imported {
+		return errors.New("the copy for escrow failed its test: " + r.Error)
+	}
+	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -36,8 +35,8 @@ func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		if why := keyforms.Obstacle(k); why != "" {
 			return acts.Refuse("the key %q cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
-		act := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot, Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", k.Label, acts.Short(fingerprint), e.h.Name())}
-		act.Key = cluster.ActKey{Fingerprint: fingerprint, Label: hsm.Shown(k.Label)}
+		act := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot, Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", label(k), acts.Short(fingerprint), e.h.Name())}
+		act.Key = cluster.ActKey{Fingerprint: fingerprint, Label: label(k)}
 		if err := e.Prepare(slot, &act); err != nil {
 			return err
 		}
