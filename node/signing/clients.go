@@ -136,6 +136,12 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 	if days < 0 || days > mostDays {
 		return Added{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a signing client is valid for 1 to %d days", mostDays)})
 	}
+	state := s.h.State()
+	for _, name := range n.Keys {
+		if _, there := state.Slots[n.Slot]; there && len(s.names.find(state, n.Slot, name)) == 0 {
+			return Added{}, cluster.About("keys", acts.Refuse("slot %q has no private key %q: use the label, ID or fingerprint of an existing key", n.Slot, acts.Clipped(name)))
+		}
+	}
 	now := s.h.Now().UTC().Truncate(time.Second)
 	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: now.AddDate(0, 0, days), PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute)}
 	if len(c.Uses) == 0 {
