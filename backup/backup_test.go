@@ -222,7 +222,7 @@ func TestForeign(t *testing.T) {
 	if _, err := read(named.backup(t, public, "state", "codes")); err == nil {
 		t.Error("node2 can create a backup in the name of node1")
 	}
-	for name, file := range map[string]string{"it is no tar": strings.Repeat("no backup ", 200), "is empty": "", "compressed": compressed(strings.Repeat(string(one), 2))} {
+	for name, file := range map[string]string{"it is not a tar": strings.Repeat("no backup ", 200), "is empty": "", "compressed": compressed(strings.Repeat(string(one), 2))} {
 		if _, err := read([]byte(file)); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
 		}
