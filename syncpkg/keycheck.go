@@ -276,8 +276,19 @@ var checkSizes = map[string][]int{
 	TypeHMACSHA224: {28}, TypeHMACSHA256: {32}, TypeHMACSHA384: {48}, TypeHMACSHA512: {64},
 }
 
+// isCheckSize reports whether some type of key has check values of n bytes.
+func isCheckSize(n int) bool {
+	for _, sizes := range checkSizes {
+		if slices.Contains(sizes, n) {
+			return true
+		}
+	}
+	return false
+}
+
 func (k Key) checkSecret(version int) error {
 	sizes, known := checkSizes[k.Type]
+	sizes = slices.Concat(sizes, checkSizes[TypeGeneric]) // for a key that cannot compute the MAC of its type
 	if version < 2 {
 		known, sizes = k.Type == TypeAES || k.Type == TypeGeneric, sizes[:min(len(sizes), 1)]
 	}

@@ -153,8 +153,11 @@ func (p Proof) validate() error {
 			return fmt.Errorf("the signature has %d bytes; allowed are 1 to %d", n, MaxProof)
 		}
 	case ProofMAC:
-		if n := len(p.Value); len(p.Challenge) > 0 || n != cmacSize && n != hmacSize {
-			return fmt.Errorf("a MAC has no challenge and a value of %d or %d bytes", cmacSize, hmacSize)
+		if len(p.Challenge) > 0 {
+			return errors.New("a MAC has no challenge")
+		}
+		if !isCheckSize(len(p.Value)) {
+			return fmt.Errorf("no type of key has a MAC of %d bytes", len(p.Value))
 		}
 	default:
 		return fmt.Errorf("%.20q is not a kind of proof", p.Kind)
