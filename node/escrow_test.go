@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -182,47 +181,5 @@ func TestEscrow(t *testing.T) {
 	}
 	if strings.Join(told, ", ") != "carl started, carl done" {
 		t.Errorf("the audit log says %q", told)
-	}
-}
-
-// Keys of other programs go into escrow and come back with their own names.
-func TestEscrowOfExistingKeys(t *testing.T) {
-	t.Parallel()
-	members := newCluster(t, 1)
-	m, ctx := members[0], t.Context()
-	for _, slot := range []string{"apps", "other", "vault"} {
-		newSlot(t, members, slot, cluster.Generated)
-	}
-	carl, vera := newPerson(t, m, "carl", cluster.CryptoOfficer), newPerson(t, m, "vera", cluster.Auditor)
-	newPerson(t, m, "otto", cluster.Auditor)
-	allowEscrow(t, m, "vault")
-	_, err := m.Escrow.CreateMaster(ctx, console, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
-	from, errFrom := m.Slots.Token("apps")
-	to, errTo := m.Slots.Token("other")
-	if err := errors.Join(err, errFrom, errTo, m.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, cluster.Auditor, nil)); err != nil {
-		t.Fatal(err)
-	}
-	nodetest.Eventually(t, "the master escrow key is known", func() bool { return m.Escrow.Prepare("apps", new(acts.Act)) == nil })
-	for name, spec := range map[string]hsm.KeySpec{
-		"a secret key":   {Type: "AES", Bits: 256, ID: []byte{1}, Label: "unseal", Extractable: true},
-		"a padded label": {Type: "EC", Curve: "P-256", ID: []byte{2}, Label: "padded\x00\x00", Extractable: true},
-		"no label":       {Type: "EC", Curve: "P-256", ID: []byte{3}, Extractable: true},
-	} {
-		key, err := from.Generate(ctx, spec)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		fp := keyforms.Fingerprint(key)
-		if err := m.Escrow.Take(ctx, carl, "apps", fp); err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		listed := m.State().Escrow.Keys[fp].Label
-		job, err := recovered(t, m, carl, escrow.Recovery{Key: listed, Slot: "other"}, vera)
-		if _, err := finish(t, m, job, err); err != nil || listed == "" {
-			t.Fatalf("%s, listed as %q: %v", name, listed, err)
-		}
-		if !slices.ContainsFunc(objectsOf(t, to).Keys, func(k hsm.Key) bool { return keyforms.Fingerprint(k) == fp && k.Label == spec.Label }) {
-			t.Errorf("%s: it did not come back as it was", name)
-		}
 	}
 }

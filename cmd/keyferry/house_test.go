@@ -66,7 +66,7 @@ var house = map[string][]string{
 	"cluster":                 {"cluster/link"},
 	"hsm":                     {"cluster/retry", "pubkey"},
 	"hsm/worker":              {"hsm", "pubkey"},
-	"hsm/hsmtest":             {"hsm", "hsm/hsmtest/await", "hsm/worker"},
+	"hsm/hsmtest":             {"hsm", "hsm/hsmtest/await", "hsm/worker", "pubkey"},
 	"hsm/hsmtest/await":       {},
 	"cluster/retry":           {},
 	"syncpkg":                 {"pubkey"},

@@ -86,7 +86,8 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 
 // label is the name of a key in escrow. People type it, so a key without a label is named by its fingerprint.
 func label(key hsm.Key) string {
-	return cmp.Or(hsm.Shown(cmp.Or(key.Label, key.Alias)), keyforms.Fingerprint(key)[:16])
+	key.Label = cmp.Or(key.Label, key.Alias) // Java names only the certificate
+	return cmp.Or(keyforms.Packaged(key).Label, keyforms.Fingerprint(key)[:16])
 }
 
 // wrap wraps a key inside its token.

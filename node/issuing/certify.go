@@ -59,7 +59,7 @@ func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (held, err
 
 // named is the key as an act names it.
 func (h held) named() cluster.ActKey {
-	return cluster.ActKey{Fingerprint: keyforms.Fingerprint(h.key), Label: hsm.Shown(h.key.Label)}
+	return cluster.ActKey{Fingerprint: keyforms.Fingerprint(h.key), Label: keyforms.Packaged(h.key).Label}
 }
 
 // all are the certificates on the token that can be read.
