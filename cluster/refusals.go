@@ -74,7 +74,7 @@ var refusals = map[string]refusal{
 	"signer-unverified":        {Denied, "the device with the passkey %q did not ask for a fingerprint or PIN, so its signature does not count: use one that does"},
 	"signature-wrong":          {Denied, "the signature of the passkey %q is not valid: try again"},
 	"signer-unknown":           {Denied, "this was signed with a passkey that the account %q does not have"},
-	"too-few-approvers":        {Conflict, "%s other {account|accounts} with the role %s could approve, and the policy needs %s, so nothing could be approved: give the role to more people first"},
+	"too-few-approvers":        {Conflict, "%s other {account|accounts} with the role %s could approve, and the policy needs %s, so nothing could be approved: give the role to more people first. A new account counts once its temporary password has been changed"},
 	"too-few-passkeys":         {Conflict, "%s other {account|accounts} with the role %s and a passkey could approve, and the policy needs %s, so nothing could be approved: have more people register passkeys first"},
 	"policy-for-ever":          {Conflict, "nobody could change or remove this policy again, as that needs %s {approval|approvals} by the role %s, besides the security officer who asks: give the role to more people first"},
 	"policy-for-ever-signed":   {Conflict, "nobody could change or remove this policy again, as that needs %s signed {approval|approvals} by the role %s, besides the security officer who asks: have more people register passkeys first"},
