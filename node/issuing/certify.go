@@ -250,7 +250,7 @@ func (i *Issuing) Issue(ctx context.Context, actor cluster.Actor, slot, fingerpr
 		}
 		issuer, above, who, signs = by.chain[0], by.chain, fmt.Sprintf("key %q in slot %q", by.key.Name(), by.slot), by.slot
 	}
-	signer, err := by.token.Signer(by.key)
+	signer, err := keyforms.Signer(by.token, by.key)
 	if err != nil {
 		return err
 	}
@@ -313,9 +313,9 @@ func (i *Issuing) Request(ctx context.Context, actor cluster.Actor, slot, finger
 		return nil, err
 	}
 	w.nameServer(h)
-	signer, err := h.token.Signer(h.key)
+	signer, err := keyforms.Signer(h.token, h.key)
 	if err != nil {
-		return nil, acts.Refuse("no certificates can be requested for keys of the type %s", h.key.Kind())
+		return nil, err
 	}
 	var request []byte
 	detail := fmt.Sprintf("for key %q (fingerprint %s): subject %s, %s", h.key.Name(), acts.Short(fingerprint), w.subject(), w.Use)

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
 )
 
 // Sign signs the request of another machine with a CA key on this node, and returns the certificate with its chain (PEM). The profile is
@@ -39,7 +40,7 @@ func (i *Issuing) Sign(ctx context.Context, actor cluster.Actor, slot, fingerpri
 	if err != nil {
 		return "", err
 	}
-	signer, err := by.token.Signer(by.key)
+	signer, err := keyforms.Signer(by.token, by.key)
 	if err != nil {
 		return "", err
 	}

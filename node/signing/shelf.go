@@ -94,17 +94,12 @@ func (t *stock) signer(fingerprint string) (crypto.Signer, error) {
 		return signer, nil
 	}
 	key, ok := t.keys[fingerprint]
-	switch {
-	case !ok:
+	if !ok {
 		return nil, errMissing
-	case key.AlwaysAuth:
-		return nil, fail(403, "key_unusable", "this key asks for its code before each signature, so programs cannot use it here")
-	case key.Usage&hsm.UseSign == 0:
-		return nil, fail(403, "key_unusable", "this key is not for signatures: its attribute CKA_SIGN is not set")
 	}
-	signer, err := t.token.Signer(key)
+	signer, err := keyforms.Signer(t.token, key)
 	if err != nil {
-		return nil, fail(403, "key_unusable", "this key cannot be used: %s", err)
+		return nil, fail(403, "key_unusable", "%s", err)
 	}
 	t.ready[fingerprint] = signer
 	return signer, nil

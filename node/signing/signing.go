@@ -136,7 +136,7 @@ func (s *Signing) serve(ctx context.Context, client cluster.SigningClient, q que
 	})
 	if why, elsewhere := err.(notHere); elsewhere {
 		if !first {
-			return a, s.unusable(client.Slot, key.Fingerprint, map[string]string{s.h.Name(): why.Error()})
+			return a, fail(503, "slot_closed", "%s", why) // the node that asked lists the reasons of all
 		}
 		return s.handOn(ctx, client.Slot, key.Fingerprint, q, why)
 	}
