@@ -51,5 +51,6 @@ func importKey(c *call) error {
 	if err != nil {
 		return c.again(f, "label", err, showImportKey)
 	}
+	awaitCopies(c, slot, made.Fingerprint)
 	return c.done(paths.Certificate(slot, made.Fingerprint), fmt.Sprintf("The key %s was imported on %s. Delete the file and its backups.", made.Label, made.Node))
 }

@@ -73,6 +73,7 @@ func createKey(c *call) error {
 	case err != nil:
 		return c.again(f, "label", err, showNewKey)
 	}
+	awaitCopies(c, slot, made.Fingerprint)
 	note := fmt.Sprintf("The key %s was created on %s.", made.Label, made.Node)
 	if travel := newKeyTravels(c.m.State(), slot); travel != "" {
 		note += " " + travel
@@ -81,6 +82,27 @@ func createKey(c *call) error {
 		return c.done(paths.Key(slot, made.Fingerprint), note)
 	}
 	return c.done(paths.Certificate(slot, made.Fingerprint), note)
+}
+
+// awaitCopies gives automatic synchronization a moment, so that the next page does not report the new key as missing.
+func awaitCopies(c *call, slot, fingerprint string) {
+	late := time.After(2 * time.Second)
+	for {
+		s, changed := c.m.Cluster.Watch()
+		missing := false
+		for node, seat := range s.Slots[slot].Seats {
+			_, has := s.Keys[slot][node].Keys[fingerprint]
+			missing = missing || !has && seat.State == cluster.Active && s.Slots[slot].Takes(node)
+		}
+		if !missing || s.Slots[slot].Sync.Mode != cluster.Automatic {
+			return
+		}
+		select {
+		case <-changed:
+		case <-late:
+			return
+		}
+	}
 }
 
 func apiKeyTypes(c *call) ([]issuing.KeyType, error) {
