@@ -28,6 +28,7 @@ demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with an 
 
 test: deps-test vet ## every test: real modules, real processes, a real browser
 	@$(MAKE) --no-print-directory -j3 --output-sync=target test-packages test-daemons staticcheck
+	@test "$$(id -u)" = 0 || echo "Skipped, because they need root: the tests with network namespaces, full disks, and searches of a daemon's memory."
 
 # Most tests wait for nodes most of the time, so several run at once. The packages that take longest begin first. Those that start
 # nodes run without the race detector: with it, all of it would take more than 15 minutes on two cores. `make race` does that.

@@ -125,7 +125,7 @@ func TestOperatorRestoresKey(t *testing.T) {
 		_, err := n.keyferry(code+"\n", restore...)
 		return err != nil && strings.Contains(err.Error(), "the tokens have all keys")
 	})
-	if keys := ca.token("--list-objects", "--type", "privkey"); strings.Count(keys, "ca-2026") != 1 {
+	if keys := ca.token("--list-objects", "--type", "privkey"); strings.Count(keys, " ca-2026\n") != 1 { // OpenSC 0.26 repeats the label in a URI
 		t.Errorf("after three interruptions there are:\n%s", keys)
 	}
 

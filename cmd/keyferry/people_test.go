@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"os/user"
 	"reflect"
 	"strings"
 	"testing"
@@ -99,7 +100,11 @@ func settingsByCommand(t *testing.T, d *testDemo) {
 		t.Fatal(err)
 	}
 	d.settle(t, "node2 sees who changes the settings", func() bool { return strings.Contains(d.must(t, 1, "", "cluster", "settings"), "on node1") })
-	d.says(t, 1, "root on node1 until", "", "cluster", "set", "notice", "")
+	me, err := user.Current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	d.says(t, 1, me.Username+" on node1 until", "", "cluster", "set", "notice", "")
 	d.must(t, 1, "", "cluster", "set", "--take-over", "notice", "", "session_idle", "")
 	d.settle(t, "node1 has the settings", func() bool {
 		v := asJSON[settings.View](t, d, 0, "cluster", "settings")
