@@ -50,9 +50,13 @@ func OwnerCertificate(name string, owner crypto.Signer, now time.Time) ([]byte, 
 	return x509.CreateCertificate(rand.Reader, t, t, owner.Public(), owner)
 }
 
-// Request is what a device says about itself when it asks for its identity certificate (PKCS #10, RFC 2986). A node also
-// names its hosts.
-func Request(name, serial string, identity crypto.Signer, hosts ...string) ([]byte, error) {
+// Request is what a device says about itself when it asks for its identity certificate (PKCS #10, RFC 2986).
+func Request(name, serial string, identity crypto.Signer) ([]byte, error) {
+	return NodeRequest(name, serial, identity, nil)
+}
+
+// NodeRequest is Request for a node, which also names its hosts.
+func NodeRequest(name, serial string, identity crypto.Signer, hosts []string) ([]byte, error) {
 	subject := pkix.Name{CommonName: name, SerialNumber: serial}
 	if len(hosts) > 0 {
 		return requestWith(subject, identity, hosts)

@@ -18,7 +18,7 @@ import (
 func (i issuer) limited(t testing.TB, name string, hosts ...string) (pic *x509.Certificate, leaf func(hosts ...string) (*x509.Certificate, error)) {
 	t.Helper()
 	now, pik, tls := time.Now(), newKey(t, elliptic.P521()), newKey(t, elliptic.P256())
-	der, err := Request(name, "0123abcd", pik, hosts...)
+	der, err := NodeRequest(name, "0123abcd", pik, hosts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func TestHostsOfOneKind(t *testing.T) {
 // TestRequestedHosts: other programs read a request with hosts, and those of before do as if there were none.
 func TestRequestedHosts(t *testing.T) {
 	key := newKey(t, elliptic.P521())
-	der, err := Request("node2", "0123abcd", key, "node2", "node_2.pki.example", "::1")
+	der, err := NodeRequest("node2", "0123abcd", key, []string{"node2", "node_2.pki.example", "::1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +136,7 @@ func TestRequestedHosts(t *testing.T) {
 		t.Errorf("openssl req: %v\n%s", err, out)
 	}
 	for _, hosts := range [][]string{{""}, {"*.example.org"}, {"a b"}, {".org"}, {"x."}, {"fe80::1%eth0"}, {strings.Repeat("a.", 200) + "b"}, slices.Repeat([]string{"a"}, maxHosts+1)} {
-		der, err := Request("node2", "0123abcd", key, hosts...)
+		der, err := NodeRequest("node2", "0123abcd", key, hosts)
 		if err != nil {
 			t.Fatal(err)
 		}

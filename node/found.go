@@ -110,7 +110,7 @@ func (n *Node) requestIdentity(ctx context.Context, admin *hsm.Token) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	return identity.Request(n.cfg.Name, admin.Serial, pik, n.hosts()...)
+	return identity.NodeRequest(n.cfg.Name, admin.Serial, pik, n.hosts())
 }
 
 // createCluster puts the first command into the log of a new cluster.

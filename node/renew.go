@@ -106,7 +106,7 @@ func (rn *renewal) request(key crypto.Signer) (*x509.CertificateRequest, error) 
 	if limits(rn.m.State()) {
 		hosts = rn.m.node.hosts()
 	}
-	der, err := identity.Request(rn.m.Name(), serial, key, hosts...)
+	der, err := identity.NodeRequest(rn.m.Name(), serial, key, hosts)
 	if err != nil {
 		return nil, err
 	}

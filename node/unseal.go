@@ -48,9 +48,13 @@ func (n *Node) SealConfig() nodekey.SealConfig { return n.cfg.Seal }
 func (n *Node) Sealing() nodekey.Sealing { return n.sealer.Where() }
 
 // Unseal opens the node key with a passphrase and lets the node take its part in the cluster. Where a TPM
-// protects the key, passphrase is not used and the TPM is asked again. Who did it is in the audit trail once the node takes
-// part again: sealed, it cannot write there.
-func (n *Node) Unseal(ctx context.Context, passphrase []byte, by ...cluster.Actor) error {
+// protects the key, passphrase is not used and the TPM is asked again.
+func (n *Node) Unseal(ctx context.Context, passphrase []byte) error {
+	return n.UnsealBy(ctx, passphrase, cluster.Actor{Kind: cluster.ByNode, Name: n.cfg.Name})
+}
+
+// UnsealBy is Unseal by a person. Who did it is in the audit trail once the node takes part again: sealed, it cannot write there.
+func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by cluster.Actor) error {
 	defer clear(passphrase)
 	n.unsealing.Lock()
 	defer n.unsealing.Unlock()
@@ -80,7 +84,7 @@ func (n *Node) Unseal(ctx context.Context, passphrase []byte, by ...cluster.Acto
 		return err
 	}
 	if m, err := n.Member(); err == nil {
-		m.recordUnsealing(append(by, m.self())[0], wrong)
+		m.recordUnsealing(by, wrong)
 	}
 	return nil
 }

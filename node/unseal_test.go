@@ -115,7 +115,7 @@ func TestProtect(t *testing.T) {
 		t.Errorf("at once after a wrong one: %v", err)
 	}
 	n.tries.until = time.Time{}
-	if err := n.Unseal(t.Context(), []byte(testPassphrase), console); err != nil {
+	if err := n.UnsealBy(t.Context(), []byte(testPassphrase), console); err != nil {
 		t.Fatal(err)
 	}
 	works()

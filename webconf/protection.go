@@ -96,6 +96,6 @@ func apiProtect(c *call, q struct {
 func apiUnseal(c *call, q struct {
 	Passphrase []byte `json:"passphrase"`
 }) (nodekey.Sealing, error) {
-	err := c.srv.node.Unseal(c.Request().Context(), q.Passphrase, c.actor)
+	err := c.srv.node.UnsealBy(c.Request().Context(), q.Passphrase, c.actor)
 	return c.srv.node.Sealing(), said(err)
 }
