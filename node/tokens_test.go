@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -71,11 +72,24 @@ func TestSharedSerials(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	for _, v := range m.Overview(t.Context())[0].Tokens {
+	for _, v := range shownTokens(t, m) {
 		if v.Problem != "" || v.Use == modules.UseSlot && v.Slot != v.Label || v.Use == modules.UseNone {
 			t.Errorf("the overview has %+v", v)
 		}
 	}
+}
+
+// shownTokens returns the tokens in the overview of the first module. It asks again while the module is too busy to answer in time.
+func shownTokens(t *testing.T, m *Member) []modules.TokenView {
+	t.Helper()
+	var v modules.View
+	nodetest.Eventually(t, "the module answers", func() bool {
+		if v = m.Overview(t.Context())[0]; v.Problem != "" {
+			t.Log(v.Problem)
+		}
+		return v.Problem == ""
+	})
+	return v.Tokens
 }
 
 // TestTakeNewToken takes a token that another program has made while the node runs. The module is started anew for that, once
@@ -90,7 +104,7 @@ func TestTakeNewToken(t *testing.T) {
 	}
 	mod := m.node.modules[0]
 	before := mod.PID()
-	overview := m.Overview(t.Context())[0].Tokens
+	overview := shownTokens(t, m)
 	if !slices.ContainsFunc(overview, func(v modules.TokenView) bool { return v.Serial == made.Serial && v.Use == modules.UseNone }) {
 		t.Errorf("the overview does not show the new token: %+v", overview)
 	}
