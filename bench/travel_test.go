@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
+	"github.com/miekg/pkcs11"
 )
 
 // BenchmarkTravel measures how long it takes from the moment when C_GenerateKeyPair returns to a program on node1 until a
@@ -70,7 +71,7 @@ func travel(b *testing.B, maker, user *Token, id []byte) time.Duration {
 				b.Fatalf("the signature of key %q is not valid", id)
 			}
 			return took
-		case !errors.Is(err, ErrNoKey):
+		case !errors.Is(err, ErrNoKey) && !errors.Is(err, pkcs11.Error(pkcs11.CKR_OBJECT_HANDLE_INVALID)): // SoftHSM finds a key that is still being written
 			b.Fatalf("key %q: %v", id, err)
 		case took > time.Minute:
 			b.Fatalf("key %q does not arrive", id)
