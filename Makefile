@@ -26,16 +26,19 @@ build: ## build bin/keyferry
 demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with an example key
 	$(BIN) demo --story --dir $(DEMO_DIR) --port-base $(PORT_BASE) --ready $(DEMO_DIR)/ready.json
 
+# Suites that start nodes run side by side only with four cores or more. With fewer, nodes miss their own deadlines.
+JOBS ?= $(shell test "$$(nproc)" -ge 4 && echo 3 || echo 1)
+
 test: deps-test vet ## every test: real modules, real processes, a real browser
-	@$(MAKE) --no-print-directory -j3 --output-sync=target test-packages test-daemons staticcheck
+	@$(MAKE) --no-print-directory -j$(JOBS) --output-sync=target test-packages test-daemons staticcheck
 	@test "$$(id -u)" = 0 || echo "Skipped, because they need root: the tests with network namespaces, full disks, and searches of a daemon's memory."
 
 # Most tests wait for nodes most of the time, so several run at once. The packages that take longest begin first. Those that start
-# nodes run without the race detector: with it, all of it would take more than 15 minutes on two cores. `make race` does that.
+# nodes run without the race detector: it makes them too slow. `make race` does that.
 NODES := ./webconf ./node
 test-packages: export GOGC := 400 # memory for time: the compiler and the tests of pages spend a fifth of theirs on collecting garbage
 test-packages:
-	$(GO) test -parallel 6 -timeout 40m $(NODES)
+	$(GO) test -p $(JOBS) -parallel 6 -timeout 40m $(NODES)
 	$(GO) test $(RACE) -parallel 6 -timeout 20m $$($(GO) list ./... | grep -v -e '/cmd/keyferry$$' -e '/webconf$$' -e '/node$$')
 
 test-daemons:
@@ -67,8 +70,8 @@ fuzz: ## run every fuzz target for FUZZTIME each (default 30s)
 load: deps-demo ## crowds and attackers at one node for LOADTIME (default 30s), and what a person notices of them
 	$(GO) test -run '^$$' -bench '^BenchmarkLoad$$' -benchtime 1x -timeout 2h ./cmd/keyferry -load $(or $(LOADTIME),30s)
 
-bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 20 minutes
-	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
+bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 10 minutes plus LOADTIME (10m)
+	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md -fullload $(or $(LOADTIME),10m)
 
 bench-sizes: deps-demo ## detection, import and synchronization with 100 to 5,000 objects on a token: to bench/RESULTS.md, in 10 minutes
 	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
