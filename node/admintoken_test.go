@@ -88,7 +88,7 @@ func TestNoTokenIsOverwritten(t *testing.T) {
 	}
 	faulty.Set(t, noFree())
 	refused("a slot", m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: cluster.Generated}))
-	for _, v := range m.Overview(t.Context())[0].Tokens {
+	for _, v := range shownTokens(t, m) {
 		if v.Use == modules.UseFree {
 			t.Errorf("the overview offers to make a slot in %+v", v)
 		}
