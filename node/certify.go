@@ -69,6 +69,7 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
+	s = rn.awaitInvite(invite)
 	if err := s.CheckInvite(invite, name, key, time.Now()); err != nil {
 		return nil, err
 	}
@@ -87,6 +88,22 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 		return nil, err
 	}
 	return rn.m.Identity.certify(s, q.Request, rn.m.node.cfg.Now())
+}
+
+// awaitInvite returns the state once it has an invitation, or after a short time: the node that asks may be ahead of this one.
+func (rn *renewal) awaitInvite(hash string) *cluster.State {
+	late := time.After(3 * time.Second)
+	for {
+		s, changed := rn.m.Cluster.Watch()
+		if _, known := s.Invites[hash]; known {
+			return s
+		}
+		select {
+		case <-changed:
+		case <-late:
+			return s
+		}
+	}
 }
 
 // invitation is the hash of the one-time code in a request. While some member runs an older program, which does not pass

@@ -59,6 +59,28 @@ func TestCertifyNobodyTwice(t *testing.T) {
 	}
 }
 
+// The node with the owner key may be asked before it has applied the invitation.
+func TestCertifyBeforeInvitationArrives(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	q := certifyRequest{Code: strings.Repeat("2", 20), Request: requestFor(t, "node2", newP521(t))}
+	hash, err := cluster.HashCode(q.Code)
+	if err != nil {
+		t.Fatal(err)
+	}
+	invited := make(chan error, 1)
+	time.AfterFunc(100*time.Millisecond, func() {
+		_, err := m.Cluster.Apply(t.Context(), &cluster.AddInvite{Hash: hash, Seconds: 600}, console)
+		invited <- err
+	})
+	if _, err := m.renewal.certifyHere(m.Name(), q); err != nil {
+		t.Error(err)
+	}
+	if err := <-invited; err != nil {
+		t.Fatal(err)
+	}
+}
+
 // While a member runs an older program, which passes the hash of the code only, new nodes can join there, but in no name
 // that the cluster has known.
 func TestInvitationOfOlderNodes(t *testing.T) {
