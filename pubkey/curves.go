@@ -58,6 +58,11 @@ func Hash(curve string) crypto.Hash { return curves[curve].hash }
 // CurveOf names the curve of CKA_EC_PARAMS: an object identifier, a name, or all its parameters, as old programs write
 // them. It is empty where the curve is unknown.
 func CurveOf(params []byte) string {
+	for name, c := range curves {
+		if bytes.Equal(params, c.oid) {
+			return name
+		}
+	}
 	var name string
 	if rest, err := asn1.UnmarshalWithParams(params, &name, "printable"); err == nil && len(rest) == 0 {
 		if _, known := curves[name]; known {
@@ -67,7 +72,7 @@ func CurveOf(params []byte) string {
 	}
 	explicit, err := parseParameters(params)
 	for name, c := range curves {
-		if bytes.Equal(params, c.oid) || err == nil && explicit.are(c.Params()) {
+		if err == nil && explicit.are(c.Params()) {
 			return name
 		}
 	}

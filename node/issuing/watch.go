@@ -69,7 +69,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 				one.Ends, one.from, one.ca = e.at, e.due, e.ca
 			}
 		}
-		if one.Ends.IsZero() && !waits(o, k) {
+		if one.Ends.IsZero() && !waits(hsm.Objects{Certificates: byID[string(k.ID)]}, k) {
 			continue
 		}
 		one.Fingerprint = keyforms.Fingerprint(k)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pubkey"
@@ -19,27 +18,19 @@ import (
 
 // Held is what a listing means to a cluster of some protocol. The node's own keys are left out.
 func Held(o hsm.Objects, protocol int) map[string]cluster.Held {
-	shelf := NewShelf(o, protocol)
-	held := make(map[string]cluster.Held, len(o.Keys))
-	for _, key := range o.Keys {
-		if identity.IsOwn(key.ID) {
-			continue
-		}
-		key = Known(key, protocol)
-		beside := shelf.of(key)
-		h := cluster.Held{
-			Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
-			Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key), Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, o.Unkept),
-		}
-		if protocol >= ProtocolStored {
-			h.Stored, h.Use = Stored(key, beside), KindOf(key, beside)
-		}
-		if other, twice := held[h.Fingerprint]; twice && other.Obstacle == "" {
-			continue // the same key under two IDs: one of them is enough
-		}
-		held[h.Fingerprint] = h
+	return new(Memo).Held(o, protocol)
+}
+
+// heldOf describes one key with the certificates that go with it.
+func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol int) cluster.Held {
+	h := cluster.Held{
+		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
+		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key), Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, unkept),
 	}
-	return held
+	if protocol >= ProtocolStored {
+		h.Stored, h.Use = Stored(key, beside), KindOf(key, beside)
+	}
+	return h
 }
 
 // protocolPackages is the first protocol of programs that read version 2 of packages.

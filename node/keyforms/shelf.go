@@ -25,10 +25,28 @@ type Shelf struct {
 	byID      map[string][]hsm.Certificate
 	bySubject map[string][]hsm.Certificate // nil where authorities are left out
 	keys      map[string]bool              // public keys of the private keys on the token
+	parsed    map[string]*parsed           // by DER
+}
+
+// parsed is what a shelf needs of a certificate. What cannot be read is empty.
+type parsed struct{ public, subject, issuer string }
+
+func parse(der []byte) *parsed {
+	p := new(parsed)
+	if public, err := pubkey.OfCertificate(der); err == nil {
+		p.public = string(public.DER())
+	}
+	if n, err := pubkey.CertificateNames(der); err == nil {
+		p.subject, p.issuer = string(n.Subject), string(n.Issuer)
+	}
+	return p
 }
 
 // NewShelf sorts the certificates of a token. Programs of an earlier protocol take no authorities.
-func NewShelf(o hsm.Objects, protocol int) *Shelf {
+func NewShelf(o hsm.Objects, protocol int) *Shelf { return newShelf(o, protocol, nil) }
+
+// newShelf is NewShelf with certificates that were parsed before.
+func newShelf(o hsm.Objects, protocol int, known map[string]*parsed) *Shelf {
 	s := &Shelf{protocol: protocol, byID: map[string][]hsm.Certificate{}, keys: map[string]bool{}}
 	for _, c := range o.Certificates {
 		s.byID[string(c.ID)] = append(s.byID[string(c.ID)], c)
@@ -36,14 +54,17 @@ func NewShelf(o hsm.Objects, protocol int) *Shelf {
 	if protocol < ProtocolStored {
 		return s
 	}
-	s.bySubject = map[string][]hsm.Certificate{}
+	s.bySubject, s.parsed = map[string][]hsm.Certificate{}, make(map[string]*parsed, len(o.Certificates))
 	for _, k := range o.Keys {
 		s.keys[string(k.Public)] = true
 	}
 	for _, c := range o.Certificates {
-		if n, err := pubkey.CertificateNames(c.DER); err == nil {
-			s.bySubject[string(n.Subject)] = append(s.bySubject[string(n.Subject)], c)
+		p := known[string(c.DER)]
+		if p == nil {
+			p = parse(c.DER)
 		}
+		s.parsed[string(c.DER)] = p
+		s.bySubject[p.subject] = append(s.bySubject[p.subject], c)
 	}
 	return s
 }
@@ -59,18 +80,18 @@ func (s *Shelf) of(k hsm.Key) []hsm.Certificate {
 	}
 	var list []hsm.Certificate
 	for _, c := range s.byID[string(k.ID)] {
-		public, err := pubkey.OfCertificate(c.DER)
-		own := err == nil && bytes.Equal(public.DER(), k.Public)
-		if own || len(k.ID) > 0 && (err != nil || !s.keys[string(public.DER())]) {
+		public := s.parsed[string(c.DER)].public
+		own := public != "" && public == string(k.Public)
+		if own || len(k.ID) > 0 && (public == "" || !s.keys[public]) {
 			list = append(list, c)
 		}
 	}
 	for i := 0; i < len(list) && len(list) < syncpkg.MaxCertificates; i++ {
-		n, err := pubkey.CertificateNames(list[i].DER)
-		if err != nil || bytes.Equal(n.Issuer, n.Subject) {
+		p := s.parsed[string(list[i].DER)]
+		if p.issuer == p.subject {
 			continue
 		}
-		for _, issuer := range s.bySubject[string(n.Issuer)] {
+		for _, issuer := range s.bySubject[p.issuer] {
 			if !slices.ContainsFunc(list, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, issuer.DER) }) {
 				list = append(list, issuer)
 			}

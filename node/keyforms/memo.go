@@ -1,0 +1,54 @@
+package keyforms
+
+import (
+	"reflect"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+)
+
+// A Memo remembers what it computed from the last listing of a token, so that one new key among thousands is described
+// quickly. The zero value is ready to use.
+type Memo struct {
+	certificates map[string]*parsed // by DER
+	keys         map[hsm.Ref]*described
+}
+
+type described struct {
+	from sources
+	held cluster.Held
+}
+
+// sources are all that heldOf depends on.
+type sources struct {
+	key      hsm.Key
+	beside   []hsm.Certificate
+	unkept   hsm.Unkept
+	protocol int
+}
+
+// Held returns the same as the function Held.
+func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
+	shelf := newShelf(o, protocol, m.certificates)
+	before := m.keys
+	m.certificates, m.keys = shelf.parsed, make(map[hsm.Ref]*described, len(o.Keys))
+	held := make(map[string]cluster.Held, len(o.Keys))
+	for _, key := range o.Keys {
+		if identity.IsOwn(key.ID) {
+			continue
+		}
+		key = Known(key, protocol)
+		from := sources{key, shelf.of(key), o.Unkept, protocol}
+		d := before[key.Ref]
+		if d == nil || !reflect.DeepEqual(&d.from, &from) {
+			d = &described{from, heldOf(key, from.beside, o.Unkept, protocol)}
+		}
+		m.keys[key.Ref] = d
+		if other, twice := held[d.held.Fingerprint]; twice && other.Obstacle == "" {
+			continue // the same key under two IDs: one of them is enough
+		}
+		held[d.held.Fingerprint] = d.held
+	}
+	return held
+}
