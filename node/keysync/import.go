@@ -198,7 +198,7 @@ func (r *importRun) keys(ctx context.Context) error {
 	if err := r.sweep(ctx); err != nil {
 		return err
 	}
-	objects, err := r.token.Objects(ctx, 0, true)
+	objects, err := r.list(ctx)
 	if err != nil {
 		return err
 	}
@@ -250,6 +250,15 @@ func (r *importRun) keys(ctx context.Context) error {
 		return nil
 	}
 	return r.batches(ctx, todo)
+}
+
+// list returns what is on the token before the import. New keys that arrive automatically can only conflict by their names,
+// so nothing else is read again for them: among thousands of keys that would take seconds.
+func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
+	if r.y.h.State().Packages[r.pkg.Head.Header.ID].Auto && r.pkg.Content.Scheme != syncpkg.SchemeAttributes && len(r.begun) == 0 {
+		return r.token.Look(ctx, 0, hsm.LookAll)
+	}
+	return r.token.Objects(ctx, 0, true)
 }
 
 // sweep removes half-made keys of an interrupted run and remembers what it had begun.
