@@ -73,26 +73,51 @@ func (m *Module) watchFiles(ctx context.Context) {
 	})
 	m.watched.Store(true)
 	defer m.watched.Store(false)
+	m.reportWrites(ctx, w, filepath.Clean(dir))
+}
+
+// reportWrites calls Config.Written for the events in and below dir.
+func (m *Module) reportWrites(ctx context.Context, w *fsnotify.Watcher, dir string) {
 	var collected <-chan time.Time
+	written := map[string]bool{}
 	for {
 		select {
 		case e, ok := <-w.Events:
 			if !ok {
 				return
 			}
-			if e.Has(fsnotify.Create) {
+			if e.Has(fsnotify.Create) && filepath.Dir(e.Name) == dir {
 				w.Add(e.Name) // a new token is a folder
 			}
-			if collected == nil {
-				collected = time.After(filesPause)
+			if filepath.Base(e.Name) != "token.object" && filepath.Ext(e.Name) != ".lock" { // SoftHSM writes these at each login
+				written[m.tokenIn(filepath.Dir(e.Name))] = true
 			}
-		case <-w.Errors: // events were lost, so something has changed
-			collected = time.After(filesPause)
+		case <-w.Errors: // events were lost, so anything may have changed
+			written[""] = true
 		case <-collected:
+			for serial := range written {
+				m.cfg.Written(serial)
+			}
+			clear(written)
 			collected = nil
-			m.cfg.Written()
 		case <-ctx.Done():
 			return
 		}
+		if collected == nil && len(written) > 0 {
+			collected = time.After(filesPause)
+		}
 	}
+}
+
+// tokenIn returns the serial number of the token in a folder, or "" if it is not known. SoftHSM names the folder with a UUID
+// that ends with the serial number.
+func (m *Module) tokenIn(folder string) string {
+	name := strings.ReplaceAll(filepath.Base(folder), "-", "")
+	serial := name[max(0, len(name)-16):]
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, open := m.held[serial]; open || m.known[serial] != "" {
+		return serial
+	}
+	return ""
 }

@@ -12,10 +12,10 @@ import (
 // Whatever another program does to a token is told at once, also to one that was made after the module was started.
 func TestFilesAreWatched(t *testing.T) {
 	config := hsmtest.SoftHSM(t, t.TempDir())
-	written := make(chan struct{}, 1)
-	config.Written = func() {
+	written := make(chan string, 1)
+	config.Written = func(serial string) {
 		select {
-		case written <- struct{}{}:
+		case written <- serial:
 		default:
 		}
 	}
@@ -42,7 +42,10 @@ func TestFilesAreWatched(t *testing.T) {
 		}
 		change()
 		select {
-		case <-written:
+		case serial := <-written:
+			if serial != tok.Serial {
+				t.Errorf("%s is reported for token %q, want %q", what, serial, tok.Serial)
+			}
 		case <-time.After(10 * time.Second):
 			t.Errorf("nobody has told of %s", what)
 		}

@@ -233,6 +233,7 @@ type Objects struct {
 	Unread int // of those: objects that the module fails to read, which may be whole
 	Unkept Unkept
 	Effort Effort // of a glance
+	More   bool   // LookWithin has not yet compared all known objects
 }
 
 // Unkept is what a module is known not to keep as it was given, so that keys differ there from their twins elsewhere.

@@ -34,7 +34,8 @@ type Config struct {
 	// must not call back into the module.
 	Changed func(Event)
 	// Written is told when somebody has written to the files of the module, where it has any. This program may have done it.
-	Written func()
+	// serial is that of the token, or empty if it may be any.
+	Written func(serial string)
 	// Fault stands around each call when it is set: tests let calls fail before or after they happen.
 	Fault func(op string, call func() error) error
 
@@ -357,7 +358,7 @@ func (m *Module) guard(op string, f func() error) error {
 
 // repeatable are the operations that may be done twice. When the child ends during one of them, the
 // next child is asked.
-var repeatable = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpPublic: true, OpSweep: true, OpSelfTest: true, OpCreates: true}
+var repeatable = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpPublic: true, OpSweep: true, OpSelfTest: true, OpCreates: true}
 
 // once enters, calls and leaves.
 func once[R any](ctx context.Context, m *Module, op string, args any, limit time.Duration) (R, error) {

@@ -13,6 +13,7 @@ const (
 	OpSetCode   = "set-code"   // SetCodeArgs -> Empty
 	OpObjects   = "objects"    // ObjectsArgs -> Objects
 	OpGlance    = "glance"     // GlanceArgs -> GlanceReply: whether Objects would list something else
+	OpGlanced   = "glanced"    // TokenArgs -> Objects: what the last glance found
 	OpPublic    = "public"     // PublicArgs -> PublicObjects: what the token shows without its code
 	OpGenerate  = "generate"   // GenerateArgs -> Key
 	OpDestroy   = "destroy"    // RefArgs -> Empty
@@ -85,10 +86,12 @@ type (
 	GlanceArgs struct {
 		Serial string
 		Depth  Depth
+		Limit  time.Duration // for comparing known objects; zero: none
 	}
 	GlanceReply struct { // small, because it is sent several times in a second
 		Generation uint64
 		Effort     Effort
+		More       bool
 	}
 	GenerateArgs struct {
 		Serial string

@@ -244,6 +244,9 @@ const (
 	LookFound Depth = iota // what has come and gone
 	LookNames              // and the names of keys, and in turn a few objects whole
 	LookAll                // and the names of all that is stored with keys
+
+	// LookMore only continues after More, for callers that learn of new objects by Config.Written.
+	LookMore
 )
 
 // Glance lists keys and certificates like Objects, and finds out cheaply what other programs have changed: it sees
@@ -254,15 +257,21 @@ func (t *Token) Glance(ctx context.Context, generation uint64) (Objects, error) 
 
 // Look is a Glance of some depth.
 func (t *Token) Look(ctx context.Context, generation uint64, depth Depth) (Objects, error) {
-	g, err := once[GlanceReply](ctx, t.module, OpGlance, GlanceArgs{t.Serial, depth}, listDeadline)
+	return t.LookWithin(ctx, generation, depth, 0)
+}
+
+// LookWithin is a Look that spends about limit on known objects, so that new ones are reported soon on a token of any size.
+// If the result has More, the next call continues, whatever its depth. A limit of zero is none.
+func (t *Token) LookWithin(ctx context.Context, generation uint64, depth Depth, limit time.Duration) (Objects, error) {
+	g, err := once[GlanceReply](ctx, t.module, OpGlance, GlanceArgs{t.Serial, depth, limit}, listDeadline)
 	if err != nil {
 		return Objects{}, err
 	}
-	if g.Generation == generation {
-		return Objects{Generation: generation, Unchanged: true, Effort: g.Effort}, nil
+	o := Objects{Generation: generation, Unchanged: true}
+	if g.Generation != generation {
+		o, err = once[Objects](ctx, t.module, OpGlanced, TokenArgs{t.Serial}, listDeadline)
 	}
-	o, err := t.Objects(ctx, generation, false)
-	o.Effort = g.Effort
+	o.Effort, o.More = g.Effort, g.More
 	return o, err
 }
 

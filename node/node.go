@@ -274,12 +274,12 @@ func (n *Node) moduleChanged(name string, e hsm.Event) {
 }
 
 // moduleWritten has the open slots of a module looked at.
-func (n *Node) moduleWritten(name string) {
+func (n *Node) moduleWritten(name, serial string) {
 	n.mu.Lock()
 	m := n.member
 	n.mu.Unlock()
 	if m != nil {
-		m.Keys.Written(name)
+		m.Keys.Written(name, serial)
 	}
 }
 

@@ -31,7 +31,7 @@ func (n *Node) moduleConfig(m ModuleConfig) hsm.Config {
 		Name: m.Name, Path: m.Path, Env: m.Env, InitArgs: m.InitArgs, Command: n.cfg.Command,
 		Lock: filepath.Join(n.cfg.Dir, "module-"+m.Name+".lock"), Log: n.log,
 		Changed: func(e hsm.Event) { n.moduleChanged(m.Name, e) },
-		Written: func() { n.moduleWritten(m.Name) },
+		Written: func(serial string) { n.moduleWritten(m.Name, serial) },
 		Fault:   func(op string, call func() error) error { return n.cfg.Write("token: "+op, call) },
 	}
 }

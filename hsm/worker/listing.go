@@ -1,9 +1,7 @@
 package worker
 
 import (
-	"bytes"
 	"runtime"
-	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -16,8 +14,7 @@ import (
 type listing struct {
 	generation uint64
 	objects    map[pkcs11.ObjectHandle]object
-	turn       int       // of wholeEach
-	changed    time.Time // when something was found that had changed
+	round      round
 	due        time.Time // when keys are to prove themselves that did not yet; zero: never
 	reply      hsm.Objects
 }
@@ -25,34 +22,16 @@ type listing struct {
 // settling is longer than a module takes to write an object, also on a machine that is busy.
 const settling = time.Second
 
-// wholeEach is how many glances it takes to read every object whole once: what has no part in names, such as usages
-// and dates, seldom changes, and makes a glance dearer by a tenth this way.
-const wholeEach = 64
-
-// besideEach is how many glances it takes to see the names of all that stands beside keys. Where a key changes, or
-// something comes or goes, all is looked at until settling is over; so what is late is a new name of a certificate alone.
-const besideEach = 4
-
-// part is how many objects are read in one go. Calls that write wait meanwhile, and those that read behind them: in
-// SoftHSM some 10 ms.
-const part = 256
-
-// What of an object is read again at a glance. PKCS#11 has no other way to find out that another program changed
-// an object: its handle stays the same.
-var (
-	namesOfKeys   = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_EXTRACTABLE}
-	namesOfOthers = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
-)
-
 // A depth is how much of a token is read to bring a listing up to date. Whatever the depth, what is new is read whole. To
 // find an object costs SoftHSM 15 µs, its names cost 25 µs more, and all its attributes 150 µs.
 type depth int
 
 const (
-	onlyNew  depth = iota // what was read before counts
-	names                 // names are compared with what is known, and a few objects are read whole in turn
-	allNames              // also of all that stands beside keys
-	whole                 // everything is read again
+	onlyNew   depth = iota // what was read before counts
+	names                  // names are compared with what is known, and a few objects are read whole in turn
+	allNames               // also of all that stands beside keys
+	whole                  // everything is read again
+	onlyRound              // the round continues, and the token is searched only if that finds a change
 )
 
 func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Objects, error) {
@@ -61,37 +40,49 @@ func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Objects, error) {
 		d = whole
 	}
 	var reply hsm.Objects
-	err := w.listing(a.Serial, d, func(c *listing) {
-		reply = c.reply
-		if a.Generation == reply.Generation {
+	err := w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		err := w.list(t, s, d)
+		if reply = t.cache.reply; a.Generation == reply.Generation {
 			reply = hsm.Objects{Generation: reply.Generation, Unchanged: true}
 		}
+		return err
 	})
 	return reply, err
 }
 
 func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
-	depth, known := map[hsm.Depth]depth{hsm.LookFound: onlyNew, hsm.LookNames: names, hsm.LookAll: allNames}[a.Depth]
+	depth, known := map[hsm.Depth]depth{hsm.LookFound: onlyNew, hsm.LookNames: names, hsm.LookAll: allNames, hsm.LookMore: onlyRound}[a.Depth]
 	if !known {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "an unknown depth"}
 	}
 	reply.Effort, err = spent(func() error {
-		return w.listing(a.Serial, depth, func(c *listing) { reply.Generation = c.reply.Generation })
+		return w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+			err := w.listWithin(t, s, depth, a.Limit)
+			reply.Generation, reply.More = t.cache.reply.Generation, len(t.cache.round.queue) > 0
+			return err
+		})
 	})
 	return reply, err
 }
 
-// listing brings a token's listing up to date and lets f look at it. One at a time does; others wait rather than do the
-// same work.
-func (w *worker) listing(serial string, d depth, f func(*listing)) error {
+// glanced returns what the last glance found, without asking the module again.
+func (w *worker) glanced(a hsm.TokenArgs) (reply hsm.Objects, err error) {
+	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) (err error) {
+		if t.cache.generation == 0 { // the token was opened again since
+			err = w.list(t, s, onlyNew)
+		}
+		reply = t.cache.reply
+		return err
+	})
+	return reply, err
+}
+
+// listing lets f use a token's listing. One at a time does; others wait rather than do the same work.
+func (w *worker) listing(serial string, f func(*openToken, pkcs11.SessionHandle) error) error {
 	err := w.session(serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		t.listing.Lock()
 		defer t.listing.Unlock()
-		if err := w.list(t, s, d); err != nil {
-			return err
-		}
-		f(&t.cache)
-		return nil
+		return f(t, s)
 	})
 	return failure("token "+serial, err)
 }
@@ -116,51 +107,36 @@ func threadTime() time.Duration {
 
 // list brings the cache of a token up to date.
 func (w *worker) list(t *openToken, s pkcs11.SessionHandle, d depth) error {
+	return w.listWithin(t, s, d, 0)
+}
+
+// listWithin is list with a limit on the time for objects that are known; zero is no limit. The next call with a limit continues with the rest.
+func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit time.Duration) error {
 	c := &t.cache
+	u := newUpdate(w, s, c)
+	if d == onlyRound && c.generation != 0 {
+		if u.continueRound(limit); !u.changed {
+			return nil
+		}
+		c.due = u.now // if the search fails, the next listing concludes
+	}
 	handles, err := w.present(s, c.objects)
 	if err != nil {
 		return err
 	}
-	old, now := c.objects, time.Now()
-	slices.SortStableFunc(handles, func(a, b pkcs11.ObjectHandle) int { return rank(old[a]) - rank(old[b]) })
-	objects := make(map[pkcs11.ObjectHandle]object, len(handles))
-	changed := false
-	c.turn = (c.turn + 1) % wholeEach
-	for first := 0; first < len(handles); first += part {
-		w.reading(func() error {
-			for i := first; i < min(first+part, len(handles)); i++ {
-				h := handles[i]
-				was, known := old[h]
-				o := was
-				if !known || w.outdated(s, h, was, turn{now, d, c.turn - i, changed || now.Before(c.changed.Add(settling))}) {
-					if o = w.again(s, h, was, known, now); o.absent {
-						continue // what was whole before stays, and is not absent
-					}
-					if d == whole {
-						o.check = nil
-						if o.doubt.Code == hsm.DoubtFailed {
-							o.pairing = o.itself()
-						}
-					}
-					if !known && old == nil {
-						o.again = time.Time{} // what a first listing finds was there before
-					}
-				}
-				changed = changed || !known || !o.equal(was)
-				objects[h] = o
-			}
-			return nil
-		})
+	u.dropMissing(handles)
+	if d == whole {
+		c.round = round{}
+		u.readAll(handles)
+	} else {
+		c.round.plan(handles, c.objects, d)
+		u.readRecent(handles)
+		if d != onlyNew || limit > 0 {
+			u.continueRound(limit)
+		}
+		u.readRelated()
 	}
-	for h := range old {
-		_, there := objects[h]
-		changed = changed || !there
-	}
-	c.objects = objects
-	if changed && old != nil {
-		c.changed = now
-	}
-	if changed || d == whole || c.generation == 0 || !c.due.IsZero() && now.After(c.due) {
+	if u.changed || d == whole || c.generation == 0 || !c.due.IsZero() && u.now.After(c.due) {
 		w.conclude(t, s)
 	}
 	return nil
@@ -179,79 +155,6 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
 	c.generation++
 	c.reply = w.assemble(c.objects)
 	c.reply.Generation = w.epoch<<32 | c.generation // generations of different children differ
-}
-
-// rank orders what is new before keys, and keys before what stands beside them.
-func rank(o object) int {
-	switch {
-	case o.class == pkcs11.CKO_PRIVATE_KEY || o.class == pkcs11.CKO_SECRET_KEY:
-		return key
-	case o.class == pkcs11.CKO_PUBLIC_KEY || o.class == pkcs11.CKO_CERTIFICATE || isData(o):
-		return beside
-	}
-	return 0
-}
-
-const (
-	key = iota + 1
-	beside
-)
-
-// A turn is what decides how an object is looked at.
-type turn struct {
-	now      time.Time
-	depth    depth
-	number   int  // of the glance and the object
-	changing bool // what belongs together is changed in several steps, so all is looked at for a while
-}
-
-// outdated tells whether an object is to be read whole. The caller holds the lock.
-func (w *worker) outdated(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, t turn) bool {
-	switch {
-	case t.depth == whole, o.loose, !o.torn.IsZero(), !o.again.IsZero() && t.now.After(o.again):
-		return true
-	case t.depth == onlyNew:
-		return false
-	case t.number%wholeEach == 0:
-		return true
-	case o.values == nil: // nothing of it is known that could be another
-		return false
-	case rank(o) == beside && !t.changing && t.depth != allNames && t.number%besideEach != 0:
-		return false
-	}
-	return w.renamed(s, h, o)
-}
-
-// renamed tells whether an object is called something else now. The caller holds the lock.
-func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) bool {
-	types := namesOfOthers
-	if rank(o) == key {
-		types = namesOfKeys
-	}
-	values, _, err := w.direct.read(s, h, types, func(t uint) int { return max(room(t), len(o.values[t])) })
-	return err != nil || slices.ContainsFunc(types, func(t uint) bool { return !bytes.Equal(values[t], o.values[t]) })
-}
-
-// again reads an object whole. What is new, or other than before, is read once more later; what was whole and can be
-// read in parts only is being written, and stays what it was until it is clear that it stays so. Where the module fails to
-// read it, that is clear only when it can.
-func (w *worker) again(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
-	o := w.read(s, h)
-	switch {
-	case known && o.loose && !was.loose && (o.unread || was.torn.IsZero() || now.Before(was.torn.Add(settling))):
-		if was.torn.IsZero() {
-			was.torn = now
-		}
-		return was
-	case known && o.equal(was):
-		o.check, o.pairing = was.check, was.pairing
-		if now.Before(was.again) {
-			o.again = was.again
-		}
-	default:
-		o.again = now.Add(settling)
-	}
-	return o
 }
 
 // An object that is not found is looked for again, this often and this long after. While another process writes an

@@ -35,6 +35,11 @@ func (o object) equal(other object) bool {
 	return o.class == other.class && o.loose == other.loose && maps.EqualFunc(o.values, other.values, bytes.Equal)
 }
 
+// isKey reports whether the object is a private or secret key.
+func (o object) isKey() bool {
+	return o.class == pkcs11.CKO_PRIVATE_KEY || o.class == pkcs11.CKO_SECRET_KEY
+}
+
 func (o object) bool(attribute uint) bool {
 	v := o.values[attribute]
 	return len(v) == 1 && v[0] != 0
@@ -135,35 +140,36 @@ func unfinished(o object) bool {
 // assemble lists keys, each with what stands beside it: the objects with its CKA_ID that have its public key.
 func (w *worker) assemble(objects map[pkcs11.ObjectHandle]object) hsm.Objects {
 	reply := hsm.Objects{Unkept: hsm.Unkept{Usages: w.profile.noUsages, Dates: w.profile.noDates, Data: w.profile.noData}}
-	public, certs := map[string][]object{}, map[string][]object{}
+	public, certs := make(map[string][]object, len(objects)/2), map[string][]object{}
+	var keys []pkcs11.ObjectHandle
 	for _, h := range slices.Sorted(maps.Keys(objects)) {
 		o := objects[h]
-		id := string(o.values[pkcs11.CKA_ID])
 		switch {
 		case o.loose:
 			reply.Loose++
 			if o.unread {
 				reply.Unread++
 			}
+		case o.isKey():
+			keys = append(keys, h)
 		case o.class == pkcs11.CKO_PUBLIC_KEY:
-			public[together(o)] = append(public[together(o)], o)
+			with := together(o)
+			public[with] = append(public[with], o)
 		case o.class == pkcs11.CKO_CERTIFICATE && len(o.values[pkcs11.CKA_VALUE]) > 0:
-			certs[together(o)] = append(certs[together(o)], o)
+			with := together(o)
+			certs[with] = append(certs[with], o)
 			reply.Certificates = append(reply.Certificates, hsm.Certificate{
-				Ref: w.ref(h), ID: []byte(id), Label: label(o), DER: o.values[pkcs11.CKA_VALUE]})
+				Ref: w.ref(h), ID: o.values[pkcs11.CKA_ID], Label: label(o), DER: o.values[pkcs11.CKA_VALUE]})
 		case isData(o):
 			reply.Data = append(reply.Data, dataOf(o))
 		}
 	}
-	for h, o := range objects {
-		if o.loose || o.class != pkcs11.CKO_PRIVATE_KEY && o.class != pkcs11.CKO_SECRET_KEY {
-			continue
-		}
-		reply.Keys = append(reply.Keys, w.key(h, o, public[together(o)], certs[together(o)]))
+	reply.Keys = make([]hsm.Key, len(keys))
+	for i, h := range keys {
+		with := together(objects[h])
+		reply.Keys[i] = w.key(h, objects[h], public[with], certs[with])
 	}
-	slices.SortFunc(reply.Keys, func(a, b hsm.Key) int { return int(a.Ref.Handle) - int(b.Ref.Handle) })
 	countTwins(reply.Keys)
-	slices.SortFunc(reply.Certificates, func(a, b hsm.Certificate) int { return int(a.Ref.Handle) - int(b.Ref.Handle) })
 	return reply
 }
 
@@ -322,6 +328,9 @@ func mechanisms(b []byte) []uint32 {
 
 // date reads a CK_DATE: eight digits. Anything else counts as absent.
 func date(b []byte) time.Time {
+	if len(b) == 0 {
+		return time.Time{}
+	}
 	t, err := time.Parse("20060102", string(b))
 	if err != nil {
 		return time.Time{}

@@ -87,6 +87,9 @@ func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 // presume lists a key in doubt under the public key that nothing else claims and that alone has its ID, as all programs
 // do. So a key whose HSM fails for a moment does not seem to be another one.
 func presume(objects map[pkcs11.ObjectHandle]object, todo []pkcs11.ObjectHandle, on *publics) {
+	if !slices.ContainsFunc(todo, func(h pkcs11.ObjectHandle) bool { return objects[h].doubt.Code != 0 }) {
+		return
+	}
 	proved := map[string]bool{}
 	for _, o := range objects {
 		if o.class == pkcs11.CKO_PRIVATE_KEY && o.doubt.Code == 0 {

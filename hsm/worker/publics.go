@@ -29,7 +29,7 @@ type tenants struct {
 }
 
 func publicKeys(objects map[pkcs11.ObjectHandle]object) *publics {
-	on := &publics{there: map[string]bool{}, kinds: map[string][][]byte{}, places: map[place]*tenants{}}
+	on := &publics{there: make(map[string]bool, len(objects)/2), kinds: map[string][][]byte{}, places: make(map[place]*tenants, len(objects)/2)}
 	for _, h := range slices.Sorted(maps.Keys(objects)) {
 		o := objects[h]
 		if o.loose || o.kind == "" {

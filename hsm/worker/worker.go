@@ -62,6 +62,7 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpLogout:    operation((*worker).logout),
 	hsm.OpSetCode:   operation((*worker).setCode),
 	hsm.OpObjects:   operation((*worker).objects),
+	hsm.OpGlanced:   operation((*worker).glanced),
 	hsm.OpGlance:    operation((*worker).glance),
 	hsm.OpPublic:    operation((*worker).publicObjects),
 	hsm.OpGenerate:  operation((*worker).generate),

@@ -4,7 +4,6 @@ package inventory
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,8 +60,8 @@ type scan struct {
 	held       map[string]cluster.Held
 	newer      map[string]bool // keys that programs of an earlier protocol cannot import
 	loose      int
-	changed    time.Time     // when a look last found something
-	found      time.Duration // cost of a look at what has come and gone
+	settled    bool // the cluster knows all of it
+	memo       keyforms.Memo
 	data       map[string]cluster.Datum
 	noData     bool // the module keeps none
 	receives   bool // there is a transport key
@@ -70,7 +69,7 @@ type scan struct {
 
 	// These belong to Keys.mu.
 	followed bool
-	cost     time.Duration // of a look that finds nothing new
+	cost     time.Duration // of a round that finds nothing new
 	begun    time.Time     // when the look began that is under way
 	unlisted int           // keys that are more than the cluster lists
 }
@@ -81,71 +80,6 @@ func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 		h.Log.Error("what is remembered of keys that follow other nodes cannot be read", "error", err)
 	}
 	return &Keys{h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*scan{}, intended: map[string]string{}, doubts: newDoubts(), follower: follower, marks: newMarks(h, follower)}
-}
-
-// Nudge has all open slots looked at now.
-func (k *Keys) Nudge() { signal(k.wake) }
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-// Watch has each open slot of this node followed separately, so that a slow module keeps no other waiting.
-func (k *Keys) Watch(ctx context.Context) {
-	var followers sync.WaitGroup
-	defer followers.Wait()
-	for nudged := false; ; {
-		for _, label := range k.slots.Active() {
-			k.mu.Lock()
-			s := k.scan(label)
-			begin := !s.followed
-			s.followed = true
-			k.mu.Unlock()
-			switch {
-			case begin:
-				followers.Go(func() { k.follow(ctx, label, s) })
-			case nudged:
-				signal(s.wake)
-			}
-		}
-		select {
-		case <-k.wake:
-			nudged = true
-		case <-time.After(lookFailed):
-			nudged = false
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// follow looks at a slot again and again, as long as it is open.
-func (k *Keys) follow(ctx context.Context, label string, s *scan) {
-	logged := ""
-	depth, next := hsm.LookNames, time.Time{}
-	for ctx.Err() == nil && slices.Contains(k.slots.Active(), label) {
-		began := time.Now()
-		pause, err := k.look(ctx, label, s, depth)
-		why := ""
-		if err != nil && ctx.Err() == nil {
-			why = err.Error()
-		}
-		if why != logged && why != "" { // and not each second
-			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", label, "error", err)
-		}
-		logged = why
-		if now := time.Now(); depth != hsm.LookFound || now.Add(pause).Before(next) {
-			next = now.Add(pause)
-		}
-		depth = k.await(ctx, label, s, next, time.Since(began))
-	}
-	k.h.Overdue.Tried(acts.DueKeys, label, nil) // a closed slot is told of as such
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s.followed, s.unlisted = false, 0
 }
 
 // scan finds the scan of a slot. The caller holds mu.
@@ -163,19 +97,19 @@ func (k *Keys) Look(ctx context.Context, label string) error {
 	k.mu.Lock()
 	s := k.scan(label)
 	k.mu.Unlock()
-	_, err := k.look(ctx, label, s, hsm.LookAll)
+	_, err := k.look(ctx, label, s, hsm.LookAll, 0)
 	return err
 }
 
-// look looks at a slot, and says how long to wait until the next look.
-func (k *Keys) look(ctx context.Context, label string, s *scan, depth hsm.Depth) (time.Duration, error) {
+// look looks at a slot and reports to the cluster. depth and limit are those of hsm.Token.LookWithin.
+func (k *Keys) look(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
 	s.looking.Lock()
 	defer s.looking.Unlock()
 	k.begin(s, time.Now())
 	defer k.begin(s, time.Time{})
-	pause, err := k.lookNow(ctx, label, s, depth)
+	o, err := k.lookNow(ctx, label, s, depth, limit)
 	k.h.Overdue.Tried(acts.DueKeys, label, err)
-	return pause, err
+	return o, err
 }
 
 func (k *Keys) begin(s *scan, at time.Time) {
@@ -185,39 +119,55 @@ func (k *Keys) begin(s *scan, at time.Time) {
 }
 
 // lookNow is look for who holds s.looking.
-func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Depth) (time.Duration, error) {
+func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
 	token, err := k.slots.Token(label)
 	if err != nil {
-		return lookFailed, err
+		return outcome{}, err
 	}
 	protocol := k.h.State().Protocol()
 	if s.serial != token.Serial || s.protocol != protocol { // what is told depends on who has to understand it
 		s.serial, s.protocol, s.generation, s.held = token.Serial, protocol, 0, nil
 	}
-	objects, err := token.Look(ctx, s.generation, depth)
+	objects, err := token.LookWithin(ctx, s.generation, depth, limit)
 	if err != nil {
-		return lookFailed, err
+		return outcome{}, err
 	}
+	o := outcome{cost: lookCost(objects.Effort), changed: !objects.Unchanged, more: objects.More}
+	if o.changed {
+		k.remember(label, s, objects)
+	}
+	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookFound && !s.settled {
+		o.again, err = k.publish(ctx, label, s, token)
+		s.settled = err == nil && o.again.IsZero()
+	}
+	return o, err
+}
+
+// remember stores a new listing in the scan.
+func (k *Keys) remember(label string, s *scan, objects hsm.Objects) {
 	s.generation = objects.Generation
-	if !objects.Unchanged {
-		if k.Saw != nil {
-			k.Saw(label, objects)
-		}
-		transport, err := tokens.TransportKeysIn(objects)
-		if len(objects.Keys) > 0 && objects.Keys[0].Ref.Epoch != s.epoch {
-			s.epoch = objects.Keys[0].Ref.Epoch
-			k.doubts.released(label)
-		}
-		s.lost = err == nil && len(transport) == 0 && (s.receives || s.lost)
-		s.receives = len(transport) > 0
-		s.held, s.newer, s.loose, s.data, s.noData = keyforms.Held(objects, protocol), keyforms.Newer(objects, protocol), objects.Loose, keyforms.HeldData(objects), objects.Unkept.Data
+	if k.Saw != nil {
+		k.Saw(label, objects)
 	}
+	transport, err := tokens.TransportKeysIn(objects)
+	if len(objects.Keys) > 0 && objects.Keys[0].Ref.Epoch != s.epoch {
+		s.epoch = objects.Keys[0].Ref.Epoch
+		k.doubts.released(label)
+	}
+	s.lost = err == nil && len(transport) == 0 && (s.receives || s.lost)
+	s.receives = len(transport) > 0
+	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose
+	s.data, s.noData = keyforms.HeldData(objects), objects.Unkept.Data
+}
+
+// publish reports a scan to the cluster and to the slot, and returns when to look again at the latest.
+func (k *Keys) publish(ctx context.Context, label string, s *scan, token *hsm.Token) (time.Time, error) {
 	again, err := k.report(ctx, label, s, token)
 	if err == nil {
 		err = k.reportData(ctx, label, s)
 	}
 	if err != nil {
-		return lookFailed, err
+		return again, err
 	}
 	if s.lost && again.IsZero() { // the slot may close then, so the cluster first learns which keys are gone
 		s.lost = false
@@ -225,29 +175,14 @@ func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Dep
 	}
 	marked, err := k.marks.renewMark(ctx, label, token)
 	k.h.Overdue.Tried(acts.DueMark, label, err)
-	again = retry.Soonest(again, marked)
-	if depth == hsm.LookFound {
-		s.found = lookCost(objects.Effort)
-	}
-	if depth == hsm.LookFound && objects.Unchanged {
-		pause := lookMost
-		if !again.IsZero() {
-			pause = time.Until(again)
-		}
-		return pause, nil
-	}
-	pause := k.pause(s, objects)
-	if !again.IsZero() {
-		pause = min(pause, time.Until(again))
-	}
-	return pause, nil
+	return retry.Soonest(again, marked), nil
 }
 
 // report tells the cluster what differs from what it knows of this node, and returns when to look again at the latest.
 func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Token) (again time.Time, err error) {
 	state, now := k.h.State(), time.Now()
 	if _, ok := state.Slots[label].Seats[k.h.Name()]; !ok {
-		return again, nil // the seat is not known yet; the next look will find it
+		return now.Add(lookFailed), nil // the seat is not known yet
 	}
 	known := state.Keys[label][k.h.Name()].Keys
 	early, later := k.doubts.early(label, s.held, known, now)

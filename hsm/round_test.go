@@ -1,0 +1,93 @@
+package hsm_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/miekg/pkcs11"
+)
+
+const roundKeys = 12
+
+// A stepper looks at a token with a limit so short that each look compares one or two known objects.
+type stepper struct {
+	*testing.T
+	token  *hsm.Token
+	other  *hsmtest.Foreign
+	faulty *hsmtest.Faulty
+}
+
+func oldID(n int) []byte { return hsmtest.MadeID([]byte("old"), n) }
+
+func newStepper(t *testing.T) stepper {
+	soft := hsmtest.SoftHSM(t, t.TempDir())
+	config, faulty := hsmtest.NewFaulty(t, t.TempDir(), soft)
+	s := stepper{T: t, token: hsmtest.NewToken(t, hsmtest.Start(t, config), "round"), faulty: faulty}
+	s.other = hsmtest.NewForeign(t, soft, "round", hsmtest.Code)
+	s.other.Make([]byte("old"), "old", roundKeys)
+	objects(t, s.token)
+	return s
+}
+
+func (s stepper) look(depth hsm.Depth) hsm.Objects {
+	s.Helper()
+	o, err := s.token.LookWithin(s.Context(), 0, depth, time.Nanosecond)
+	if err != nil {
+		s.Fatal(err)
+	}
+	return o
+}
+
+func hasLabel(o hsm.Objects, label string) bool {
+	return slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Label == label })
+}
+
+func TestNewKeyDoesNotWaitForRound(t *testing.T) {
+	s := newStepper(t)
+	s.look(hsm.LookAll)
+	s.other.Make([]byte("new"), "new", 1)
+	if o := s.look(hsm.LookFound); !hasLabel(o, "new") || !o.More {
+		t.Errorf("%d keys, more: %v", len(o.Keys), o.More)
+	}
+	s.other.Relabel([]byte("new"), "named late")
+	if !hasLabel(s.look(hsm.LookFound), "named late") {
+		t.Error("the name of a new key waits for the round")
+	}
+}
+
+// A round reaches every key, even if each look starts another one, and never shows a key apart from its public key.
+func TestRoundReachesEveryKey(t *testing.T) {
+	for _, depth := range []hsm.Depth{hsm.LookMore, hsm.LookFound, hsm.LookAll} {
+		s := newStepper(t)
+		for n := range roundKeys {
+			s.other.SetID(oldID(n), []byte{byte(n)})
+		}
+		o := s.look(hsm.LookAll)
+		for range 2 * roundKeys {
+			if slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return !k.PublicObject }) {
+				t.Fatalf("depth %d: a key is listed without its public key object", depth)
+			}
+			o = s.look(depth)
+		}
+		if len(o.Keys) != roundKeys || slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return len(k.ID) > 1 }) || o.More != (depth == hsm.LookAll) {
+			t.Errorf("depth %d: more: %v, keys %+v", depth, o.More, o.Keys)
+		}
+	}
+}
+
+// When a device is removed during a round, its handles become invalid. Its keys are not deleted by that.
+func TestRoundOnLostDevice(t *testing.T) {
+	s := newStepper(t)
+	s.look(hsm.LookAll)
+	s.faulty.Set(t, hsmtest.Fault{Call: "C_GetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_OBJECT_HANDLE_INVALID},
+		hsmtest.Fault{Call: "C_FindObjectsInit", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_REMOVED})
+	if o, err := s.token.LookWithin(t.Context(), 0, hsm.LookMore, time.Second); err != nil || len(o.Keys) != roundKeys {
+		t.Errorf("%d of %d keys, %v", len(o.Keys), roundKeys, err)
+	}
+	if _, err := s.token.Look(t.Context(), 0, hsm.LookFound); err == nil {
+		t.Error("the next search reports no error")
+	}
+}

@@ -1,0 +1,76 @@
+package worker
+
+import "github.com/miekg/pkcs11"
+
+// wholeEach is how many rounds it takes to read every object whole once. Attributes other than names, such as usages
+// and dates, seldom change, and add a tenth to the cost of a round this way.
+const wholeEach = 64
+
+// besideEach is how many rounds it takes to compare the names of all public keys, certificates and data objects. Those of a key
+// that changed are compared at once, so only a new name of a certificate alone is noticed later.
+const besideEach = 4
+
+// A check is how much of an object is read.
+type check int
+
+const (
+	readNothing check = iota
+	readNames         // and all attributes if the names differ
+	readWhole
+)
+
+// A round holds the known objects that are still to be compared with the token. PKCS#11 has no other way to find out that
+// another program changed an object: its handle stays the same.
+type round struct {
+	number int
+	queue  []pkcs11.ObjectHandle
+	checks map[pkcs11.ObjectHandle]check // of those in the queue
+}
+
+// plan adds the objects that a depth compares, keys first. Those that are already waiting keep their place, so that each
+// is reached however often a round is planned.
+func (r *round) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandle]object, d depth) {
+	if d != names && d != allNames {
+		return
+	}
+	if len(r.queue) == 0 {
+		r.checks = make(map[pkcs11.ObjectHandle]check, len(handles))
+		r.number++
+	}
+	var others []pkcs11.ObjectHandle
+	for i, h := range handles {
+		o, ok := known[h]
+		c := checkAt(r.number+i, o, d)
+		switch {
+		case !ok || c == readNothing:
+			continue
+		case r.checks[h] != readNothing:
+		case o.isKey():
+			r.queue = append(r.queue, h)
+		default:
+			others = append(others, h)
+		}
+		r.checks[h] = max(r.checks[h], c)
+	}
+	r.queue = append(r.queue, others...)
+}
+
+// checkAt returns what is read of an object in a turn.
+func checkAt(turn int, o object, d depth) check {
+	switch {
+	case turn%wholeEach == 0:
+		return readWhole
+	case o.isKey() || d == allNames || turn%besideEach == 0:
+		return readNames
+	}
+	return readNothing
+}
+
+// next removes the first object from the queue.
+func (r *round) next() (pkcs11.ObjectHandle, check) {
+	h := r.queue[0]
+	c := r.checks[h]
+	r.queue = r.queue[1:]
+	delete(r.checks, h)
+	return h, c
+}

@@ -1,0 +1,201 @@
+package worker
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// part is how many objects are read under one lock. Calls that write wait meanwhile, and those that read behind them: in
+// SoftHSM about 10 ms.
+const part = 256
+
+// hurry divides the time for a round when there is already a change to report.
+const hurry = 10
+
+// The attributes that readNames compares.
+var (
+	namesOfKeys   = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_EXTRACTABLE}
+	namesOfOthers = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL}
+)
+
+// An update reads objects of a token into its listing.
+type update struct {
+	w     *worker
+	s     pkcs11.SessionHandle
+	c     *listing
+	now   time.Time
+	first bool // the listing is new
+
+	changed      bool
+	ids, publics map[string]bool // of the objects that changed, before and after
+}
+
+func newUpdate(w *worker, s pkcs11.SessionHandle, c *listing) *update {
+	u := &update{w: w, s: s, c: c, now: time.Now(), first: c.generation == 0, ids: map[string]bool{}, publics: map[string]bool{}}
+	if u.first {
+		c.objects = map[pkcs11.ObjectHandle]object{}
+	}
+	return u
+}
+
+// dropMissing forgets the objects that are no longer on the token.
+func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
+	u.now = time.Now() // a search may take long
+	there := make(map[pkcs11.ObjectHandle]bool, len(handles))
+	for _, h := range handles {
+		there[h] = true
+	}
+	for h := range u.c.objects {
+		if !there[h] {
+			u.drop(h)
+		}
+	}
+}
+
+// readAll reads every object whole, and discards what was concluded from it.
+func (u *update) readAll(handles []pkcs11.ObjectHandle) {
+	u.each(handles, func(h pkcs11.ObjectHandle) { u.read(h, readWhole) })
+	for h, o := range u.c.objects {
+		o.check = nil
+		if o.doubt.Code == hsm.DoubtFailed {
+			o.pairing = o.itself()
+		}
+		u.c.objects[h] = o
+	}
+}
+
+// readRecent reads the objects that are new, or that another program may still be writing.
+func (u *update) readRecent(handles []pkcs11.ObjectHandle) {
+	u.each(handles, func(h pkcs11.ObjectHandle) {
+		switch o, known := u.c.objects[h]; {
+		case !known, o.loose, !o.torn.IsZero(), !o.again.IsZero() && u.now.After(o.again):
+			u.read(h, readWhole)
+		case !o.again.IsZero():
+			u.read(h, readNames)
+		}
+	})
+}
+
+// continueRound compares the objects of the round, at least one, until the limit is reached; zero is no limit.
+func (u *update) continueRound(limit time.Duration) {
+	end := time.Now().Add(limit)
+	if u.changed {
+		end = time.Now().Add(limit / hurry)
+	}
+	r := &u.c.round
+	for more := len(r.queue) > 0; more; {
+		u.w.reading(func() error {
+			for i := 0; i < part && more; i++ {
+				h, c := r.next()
+				if _, there := u.c.objects[h]; there {
+					u.read(h, c)
+				}
+				more = len(r.queue) > 0 && (limit == 0 || time.Now().Before(end))
+			}
+			return nil
+		})
+	}
+}
+
+// readRelated compares the objects that share an ID or a public key with one that changed, now and until settling is over.
+// Programs change a key, its public key and its certificate one after the other, and a round may reach them much later.
+func (u *update) readRelated() {
+	if !u.changed || u.first {
+		return
+	}
+	var related []pkcs11.ObjectHandle
+	for h, o := range u.c.objects {
+		if o.again.IsZero() && (u.ids[string(o.values[pkcs11.CKA_ID])] || u.publics[string(o.public)]) {
+			o.again = u.now.Add(settling)
+			u.c.objects[h], related = o, append(related, h)
+		}
+	}
+	u.each(related, func(h pkcs11.ObjectHandle) { u.read(h, readNames) })
+}
+
+// each calls f for each handle, with the lock for reading.
+func (u *update) each(handles []pkcs11.ObjectHandle, f func(pkcs11.ObjectHandle)) {
+	for some := range slices.Chunk(handles, part) {
+		u.w.reading(func() error {
+			for _, h := range some {
+				f(h)
+			}
+			return nil
+		})
+	}
+}
+
+// read brings one object up to date. The caller holds the lock.
+func (u *update) read(h pkcs11.ObjectHandle, c check) {
+	was, known := u.c.objects[h]
+	if c == readNames && (was.values == nil || !u.w.renamed(u.s, h, was)) {
+		return
+	}
+	o := u.w.again(u.s, h, was, known, u.now)
+	if o.absent {
+		u.drop(h)
+		return
+	}
+	if u.first {
+		o.again = time.Time{} // it was there before
+	}
+	if !known || !o.equal(was) {
+		u.note(was)
+		u.note(o)
+	}
+	u.c.objects[h] = o
+}
+
+func (u *update) drop(h pkcs11.ObjectHandle) {
+	if was, known := u.c.objects[h]; known {
+		u.note(was)
+		delete(u.c.objects, h)
+	}
+}
+
+// note records that an object changed.
+func (u *update) note(o object) {
+	u.changed = true
+	if id := o.values[pkcs11.CKA_ID]; len(id) > 0 {
+		u.ids[string(id)] = true
+	}
+	if len(o.public) > 0 {
+		u.publics[string(o.public)] = true
+	}
+}
+
+// renamed reports whether an object is called something else now. The caller holds the lock.
+func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) bool {
+	types := namesOfOthers
+	if o.isKey() {
+		types = namesOfKeys
+	}
+	values, _, err := w.direct.read(s, h, types, func(t uint) int { return max(room(t), len(o.values[t])) })
+	return err != nil || slices.ContainsFunc(types, func(t uint) bool { return !bytes.Equal(values[t], o.values[t]) })
+}
+
+// again reads an object whole. What is new, or other than before, is read once more later; what was whole and can be
+// read in parts only is being written, and stays what it was until it is clear that it stays so. Where the module fails to
+// read it, that is clear only when it can.
+func (w *worker) again(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
+	o := w.read(s, h)
+	switch {
+	case known && o.loose && !was.loose && (o.unread || was.torn.IsZero() || now.Before(was.torn.Add(settling))):
+		if was.torn.IsZero() {
+			was.torn = now
+		}
+		return was
+	case known && o.equal(was):
+		o.check, o.pairing = was.check, was.pairing
+		if now.Before(was.again) {
+			o.again = was.again
+		}
+	default:
+		o.again = now.Add(settling)
+	}
+	return o
+}

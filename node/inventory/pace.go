@@ -1,0 +1,152 @@
+package inventory
+
+import (
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/retry"
+	"github.com/keyferry/keyferry/hsm"
+)
+
+// How often tokens are looked at. A new key should be known within a second, and an idle node should use less than 2 % of one core.
+// Every look searches for what has come and gone. A round compares the names of the known objects, in as many looks as it takes.
+const (
+	// lookFloor is the shortest pause between looks that nothing has caused.
+	lookFloor = 250 * time.Millisecond
+	// lookSoon is the longest pause after which a new key is still known within a second.
+	lookSoon = 750 * time.Millisecond
+	// lookMost is the longest pause between rounds, so that no slot is forgotten.
+	lookMost = 10 * time.Minute
+	// lookLimit is how long one look compares names. A new key waits that long at most for a round.
+	lookLimit = 100 * time.Millisecond
+	// lookShare is the part of a core for the rounds of all slots while nothing changes.
+	lookShare = 1.0 / 160
+	// lookFound is the part for searches between rounds, in modules without files.
+	lookFound = 1.0 / 160
+	// lookChanged is the part for the rounds of a slot during lookBusy after a change, when more are likely.
+	lookChanged = 1.0 / 20
+	lookBusy    = 10 * time.Second
+	// lookWritten is the part for looks while writes continue, after they have taken lookBurst without a pause.
+	lookWritten = 1.0 / 2
+	lookBurst   = 3 * time.Second
+	// lookDevice divides the time spent waiting for a module: a network HSM costs this machine nothing, but has other work.
+	lookDevice = 10
+	// lookBeside is what a look costs besides the module's work: messages between daemon and worker, and the comparison with
+	// the cluster's state.
+	lookBeside = time.Millisecond
+	// lookFailed is the pause after a look that failed, and between checks for slots that were opened.
+	lookFailed = time.Second
+)
+
+// lookCost is what counts of a look's effort.
+func lookCost(e hsm.Effort) time.Duration { return max(e.CPU, e.Time/lookDevice) + lookBeside }
+
+// period returns how often work of some cost can be done with a part of a core.
+func period(cost time.Duration, part float64) time.Duration {
+	return time.Duration(float64(cost) / part)
+}
+
+// An outcome is what a look means for the next one.
+type outcome struct {
+	cost    time.Duration
+	changed bool
+	more    bool      // the round is not finished
+	again   time.Time // when a doubt can be decided; zero if there is none
+}
+
+// A pace decides when one slot is looked at.
+type pace struct {
+	last    outcome
+	changed time.Time // when a look last found something
+	due     time.Time // of the next round
+	rested  time.Time // from when writes cause a look again
+
+	spent  time.Duration // by the current round
+	round  time.Duration // the usual cost of a round
+	search time.Duration // the usual cost of a search
+}
+
+// record notes a look that has just ended. others are the costs of a round in the other open slots.
+func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.Duration) {
+	inRound := depth != hsm.LookFound || p.last.more
+	if depth == hsm.LookMore && !o.changed { // which decides no doubt
+		o.again = p.last.again
+	}
+	p.last = o
+	if depth != hsm.LookMore || o.changed { // comparing names must not delay the next new key
+		debt := max(p.rested.Sub(now), -period(lookBurst, lookWritten)) + period(o.cost, lookWritten)
+		p.rested = now.Add(min(debt, lookSoon))
+	}
+	if o.changed {
+		p.changed = now
+		p.due = retry.Soonest(p.due, now.Add(bounded(period(p.round, lookChanged))))
+	}
+	switch {
+	case inRound && o.more:
+		p.spent += o.cost
+	case inRound:
+		p.endRound(now, p.spent+o.cost, others)
+	case !o.changed:
+		p.search = usual(p.search, o.cost)
+	}
+}
+
+func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duration) {
+	p.spent = 0
+	if now.Before(p.changed.Add(lookBusy)) {
+		p.due = now.Add(bounded(period(cost, lookChanged)))
+		return
+	}
+	p.round = usual(p.round, cost)
+	p.due = now.Add(pauseFor(p.round, append(others, p.round)))
+}
+
+// fail notes a look that failed.
+func (p *pace) fail(now time.Time) {
+	p.last, p.spent = outcome{}, 0
+	p.due, p.rested = now.Add(lookFailed), now.Add(lookFloor)
+}
+
+// next returns when the next look is due if nothing is written, and its depth. watched is whether the module reports writes,
+// and slots is how many are open.
+func (p *pace) next(now time.Time, watched bool, slots int) (time.Time, hsm.Depth) {
+	search := p.last.again
+	switch {
+	case p.last.more && watched && (search.IsZero() || now.Before(search)):
+		return p.rested, hsm.LookMore
+	case p.last.more:
+		return p.rested, hsm.LookFound
+	}
+	if !watched {
+		alone := period(p.search, lookFound)
+		search = retry.Soonest(search, now.Add(max(lookFloor, alone, min(alone*time.Duration(slots), lookSoon))))
+	}
+	if !search.IsZero() && search.Before(p.due) {
+		return search, hsm.LookFound
+	}
+	return p.due, hsm.LookNames
+}
+
+// usual is a moving average: other work on the machine may disturb one look.
+func usual(before, cost time.Duration) time.Duration {
+	if before == 0 {
+		return cost
+	}
+	return (3*before + cost) / 4
+}
+
+func bounded(pause time.Duration) time.Duration { return min(max(lookFloor, pause), lookMost) }
+
+// pauseFor is the pause of a slot among all that are looked at: each takes an equal part of lookShare, and what those
+// do not need which are quick to look at is for the others.
+func pauseFor(cost time.Duration, all []time.Duration) time.Duration {
+	left := lookShare
+	for i, c := range slices.Sorted(slices.Values(all)) {
+		part, need := left/float64(len(all)-i), float64(c)/float64(lookFloor)
+		if need > part {
+			return bounded(period(cost, part))
+		}
+		left -= need
+	}
+	return lookFloor
+}

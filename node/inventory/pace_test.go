@@ -1,0 +1,125 @@
+package inventory
+
+import (
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+)
+
+// TestPauseFor: all looks together take lookShare of a core and no more, however many slots there are.
+func TestPauseFor(t *testing.T) {
+	ms := func(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
+	many := func(n int, cost time.Duration) []time.Duration {
+		all := make([]time.Duration, n)
+		for i := range all {
+			all[i] = cost
+		}
+		return all
+	}
+	for name, c := range map[string]struct {
+		all  []time.Duration
+		want []time.Duration // for the first and the last
+	}{
+		"an empty slot":            {many(1, ms(0.4)), []time.Duration{lookFloor}},
+		"a small one":              {many(1, ms(8)), []time.Duration{ms(1280)}},
+		"a large one":              {many(1, ms(230)), []time.Duration{ms(36800)}},
+		"two alike":                {many(2, ms(8)), []time.Duration{ms(2560)}},
+		"small ones leave room":    {[]time.Duration{ms(0.5), ms(0.5), ms(6)}, []time.Duration{lookFloor, ms(2667)}},
+		"a large one has its part": {[]time.Duration{ms(4), ms(200)}, []time.Duration{ms(1280), ms(64000)}},
+		"far too much":             {many(300, time.Minute), []time.Duration{lookMost}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			share := 0.0
+			for _, cost := range c.all {
+				share += float64(cost) / float64(pauseFor(cost, c.all))
+			}
+			if share > lookShare*1.001 && c.want[0] != lookMost {
+				t.Errorf("looks take %.2f %% of a core", 100*share)
+			}
+			got := []time.Duration{pauseFor(c.all[0], c.all), pauseFor(c.all[len(c.all)-1], c.all)}
+			for i, want := range []time.Duration{c.want[0], c.want[len(c.want)-1]} {
+				if d := got[i] - want; d < -ms(1) || d > ms(1) {
+					t.Errorf("pause %v, want %v", got[i], want)
+				}
+			}
+		})
+	}
+}
+
+// TestLookCost: a module that computes elsewhere is spared too.
+func TestLookCost(t *testing.T) {
+	busy, far := hsm.Effort{Time: 5 * time.Millisecond, CPU: 4 * time.Millisecond}, hsm.Effort{Time: 400 * time.Millisecond, CPU: time.Millisecond}
+	if got := lookCost(busy); got != 4*time.Millisecond+lookBeside {
+		t.Errorf("SoftHSM: %v", got)
+	}
+	if got := lookCost(far); got != 40*time.Millisecond+lookBeside {
+		t.Errorf("a network HSM: %v", got)
+	}
+}
+
+// In virtual time, an idle slot stays within its share, finishes its rounds, and is searched within a second unless its files are watched.
+func TestPaceWhileIdle(t *testing.T) {
+	const search, looksInRound = 4 * time.Millisecond, 5
+	for _, watched := range []bool{true, false} {
+		var p pace
+		var spent, longest time.Duration
+		start := time.Unix(1e9, 0)
+		now, depth, left, rounds := start, hsm.LookNames, 0, 0
+		for now.Sub(start) < 10*time.Hour {
+			o := outcome{cost: search}
+			if depth == hsm.LookNames {
+				left, rounds = looksInRound, rounds+1
+			}
+			if left > 0 {
+				left--
+				o.cost, o.more = lookLimit, left > 0
+			}
+			now, spent = now.Add(o.cost), spent+o.cost
+			p.record(now, depth, o, nil)
+			var at time.Time
+			at, depth = p.next(now, watched, 1)
+			pause := max(0, at.Sub(now))
+			if o.more && (pause > 0 || (depth == hsm.LookMore) != watched) {
+				t.Fatalf("watched %v: a round continues after %v with depth %d", watched, pause, depth)
+			}
+			now, longest = now.Add(pause), max(longest, pause)
+		}
+		most := lookShare
+		if !watched {
+			most += lookFound
+		}
+		if share := spent.Seconds() / now.Sub(start).Seconds(); share > most || rounds < 400 || !watched && longest > lookSoon {
+			t.Errorf("watched %v: %.2f %% of a core, %d rounds, pauses up to %v", watched, 100*share, rounds, longest)
+		}
+	}
+}
+
+// A few writes are each followed by a look at once. Only writes that continue have to wait, and never longer than lookSoon.
+func TestPaceWhileWritten(t *testing.T) {
+	var p pace
+	now, o := time.Unix(1e9, 0), outcome{cost: 500 * time.Millisecond, changed: true}
+	for i := range 50 {
+		now = now.Add(o.cost)
+		p.record(now, hsm.LookAll, o, nil)
+		rest := max(0, p.rested.Sub(now))
+		if i < 5 && rest > 0 || i > 20 && rest < o.cost || rest > lookSoon {
+			t.Fatalf("a pause of %v after look %d", rest, i)
+		}
+		now = now.Add(rest)
+	}
+}
+
+// A key that seems deleted is searched for again in time, during a round and after it.
+func TestPaceKeepsDoubts(t *testing.T) {
+	for _, more := range []bool{true, false} {
+		var p pace
+		now := time.Unix(1e9, 0)
+		p.record(now, hsm.LookAll, outcome{cost: lookLimit, changed: true, more: true, again: now.Add(goneAfter)}, nil)
+		now = now.Add(lookLimit)
+		p.record(now, hsm.LookMore, outcome{cost: lookLimit, more: more}, nil)
+		if at, depth := p.next(now, true, 1); at.After(now) || depth != hsm.LookFound {
+			t.Errorf("more %v: the next look is in %v with depth %d", more, at.Sub(now), depth)
+		}
+	}
+}
