@@ -2,6 +2,11 @@ package bench
 
 import (
 	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	crand "crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
@@ -20,20 +25,24 @@ import (
 )
 
 // detection measures how long it takes until the cluster knows what another program did to a token, and what daemon and worker
-// compute while nothing happens. rest is the least pause between two changes.
-func detection(b *testing.B, t *table, objects int, rest time.Duration) {
-	d := newDetector(b)
-	d.fill(b, objects)
-	time.Sleep(15 * time.Second) // a node looks more often for a while after a change
-	idle := 100 * d.idle(b, 30*time.Second)
+// compute while nothing happens. Each key has a public key object, and a certificate if certified is set.
+func detection(b *testing.B, t *table, keys int, certified bool) {
+	d, objects := newDetector(b), 2*keys
+	d.fill(b, keys)
+	if certified {
+		d.certify(b, keys)
+		objects += keys
+	}
+	time.Sleep(15 * time.Second)                                                             // a node looks more often for a while after a change
+	idle := 100 * d.idle(b, max(30*time.Second, time.Duration(objects)*10*time.Millisecond)) // long enough for a round of all names
 	t.add(fmt.Sprintf("%d objects: idle single node with worker, part of one core", objects), fmt.Sprintf("%.1f %%", idle), "aim 2 %", fmt.Sprintf("%.2f", idle/2))
 	var created, changed []time.Duration
-	for i := range 20 {
-		time.Sleep(rest + rand.N(rest))
-		if took := d.change(b, i); i%5 == 0 {
-			created = append(created, took)
+	for i := range 40 {
+		time.Sleep(500*time.Millisecond + rand.N(2*time.Second))
+		if i%2 == 0 {
+			created = append(created, d.create(b, i))
 		} else {
-			changed = append(changed, took)
+			changed = append(changed, d.change(b, i/2, keys))
 		}
 	}
 	bare, err := OpenBare(d.soft.Path, d.soft.Env["SOFTHSM2_CONF"], b.TempDir())
@@ -54,7 +63,6 @@ type detector struct {
 	m     *node.Member
 	other *hsmtest.Foreign
 	soft  hsm.Config
-	made  int
 }
 
 func newDetector(b *testing.B) *detector {
@@ -79,63 +87,89 @@ func newDetector(b *testing.B) *detector {
 	return d
 }
 
-// fill brings the token to so many objects: two for each key.
-func (d *detector) fill(b *testing.B, objects int) {
-	d.other.Make(fmt.Appendf(nil, "filled to %d", objects), "filler", objects/2)
-	d.await(b, func(held map[string]cluster.Held) bool { return len(held) >= objects/2 })
+// filler is the ID of the nth key that fill creates.
+func filler(n int) []byte { return hsmtest.MadeID([]byte("filler"), n) }
+
+// fill creates key pairs.
+func (d *detector) fill(b *testing.B, keys int) {
+	d.other.Make([]byte("filler"), "filler", keys)
+	d.await(b, func(held map[string]cluster.Held) bool { return len(held) >= keys })
+}
+
+// certify stores another certificate with the ID of each key. All are for one public key, which costs the same to parse.
+func (d *detector) certify(b *testing.B, keys int) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
+	if err != nil {
+		b.Fatal(err)
+	}
+	for n := range keys {
+		c := &x509.Certificate{Subject: pkix.Name{CommonName: fmt.Sprint("key ", n)}, NotAfter: time.Now().AddDate(1, 0, 0)}
+		der, err := x509.CreateCertificate(crand.Reader, c, c, key.Public(), key)
+		if err != nil {
+			b.Fatal(err)
+		}
+		d.other.Certify(filler(n), der)
+	}
+	d.awaitKey(b, filler(keys-1), func(h cluster.Held) bool { return h.Certificates == 1 })
 }
 
 // await waits until the cluster knows something of the token, and tells how long that took.
 func (d *detector) await(b *testing.B, f func(map[string]cluster.Held) bool) time.Duration {
 	began := time.Now()
-	for !f(d.m.State().Keys["detect"][d.m.Name()].Keys) {
+	for seen := (*cluster.State)(nil); ; {
+		s := d.m.State()
+		if s != seen && f(s.Keys["detect"][d.m.Name()].Keys) {
+			return time.Since(began)
+		}
+		seen = s
 		if time.Since(began) > 5*time.Minute {
 			b.Fatal("the cluster does not learn of it")
 		}
 		time.Sleep(2 * time.Millisecond)
 	}
-	return time.Since(began)
 }
 
-// change makes a key, gives it another label, then another ID, then a certificate, and deletes it, one at a call.
-func (d *detector) change(b *testing.B, step int) time.Duration {
-	if step%5 == 0 {
-		d.made++
-	}
-	before, id := fmt.Appendf(nil, "new %d", d.made), fmt.Appendf(nil, "renamed %d", d.made)
-	key := func(id []byte, f func(cluster.Held) bool) func(map[string]cluster.Held) bool {
-		return func(held map[string]cluster.Held) bool {
-			for _, h := range held {
-				if h.ID == hex.EncodeToString(id) && h.Obstacle == "" {
-					return f(h)
-				}
-			}
-			return false
+// key returns what the cluster knows of the key with an ID, if it can be copied.
+func key(held map[string]cluster.Held, id []byte) cluster.Held {
+	want := hex.EncodeToString(id)
+	for _, h := range held {
+		if h.ID == want && h.Obstacle == "" {
+			return h
 		}
 	}
-	switch step % 5 {
+	return cluster.Held{}
+}
+
+func (d *detector) awaitKey(b *testing.B, id []byte, f func(cluster.Held) bool) time.Duration {
+	return d.await(b, func(held map[string]cluster.Held) bool { return f(key(held, id)) })
+}
+
+func listed(h cluster.Held) bool { return h.Fingerprint != "" }
+
+func (d *detector) create(b *testing.B, n int) time.Duration {
+	id := fmt.Appendf(nil, "new %d", n)
+	d.other.Make(id, "new", 1)
+	return d.awaitKey(b, id, listed)
+}
+
+// change gives an old key another label, another ID or a certificate, or deletes it. Its 20 steps are spread over all keys.
+func (d *detector) change(b *testing.B, step, keys int) time.Duration {
+	id := filler(step * keys / 20)
+	switch step % 4 {
 	case 0:
-		d.other.Make(before, "new", 1)
-		return d.await(b, key(before, func(cluster.Held) bool { return true }))
+		d.other.Relabel(id, "renamed")
+		return d.awaitKey(b, id, func(h cluster.Held) bool { return h.Label == "renamed" })
 	case 1:
-		d.other.Relabel(before, "renamed")
-		return d.await(b, key(before, func(h cluster.Held) bool { return h.Label == "renamed" }))
+		to := fmt.Appendf(nil, "renamed %d", step)
+		d.other.SetID(id, to)
+		return d.awaitKey(b, to, listed)
 	case 2:
-		d.other.SetID(before, id)
-		return d.await(b, key(id, func(cluster.Held) bool { return true }))
-	case 3:
+		before := key(d.m.State().Keys["detect"][d.m.Name()].Keys, id).Certificates
 		d.other.Certify(id, []byte{0x30, 0})
-		return d.await(b, key(id, func(h cluster.Held) bool { return h.Certificates == 1 }))
+		return d.awaitKey(b, id, func(h cluster.Held) bool { return h.Certificates > before })
 	}
 	d.other.Delete(id)
-	return d.await(b, func(held map[string]cluster.Held) bool {
-		for _, h := range held {
-			if h.ID == hex.EncodeToString(id) {
-				return false
-			}
-		}
-		return true
-	})
+	return d.awaitKey(b, id, func(h cluster.Held) bool { return !listed(h) })
 }
 
 // idle is the part of one core that this process and its worker take for a while.

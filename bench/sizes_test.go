@@ -11,17 +11,19 @@ import (
 
 // BenchmarkSizes measures detection, import and synchronization on tokens of 100, 1,000 and 5,000 objects, beside the bare PKCS#11 calls.
 func BenchmarkSizes(b *testing.B) {
-	t := newTable("Slots by size", "`make bench-sizes`: nodes in one process with a worker each, SoftHSM2, P-256 key pairs of two objects each. The floor is measured in the same run.")
+	t := newTable("Slots by size", "`make bench-sizes`: nodes in one process with a worker each, SoftHSM2, P-256 key pairs of two objects each. 15,000 objects are a full slot: 5,000 key pairs with a certificate each. Changes are 0.5 to 2.5 s apart. The floor is measured in the same run.")
 	for _, size := range []struct {
 		objects int
 		rest    time.Duration
 	}{{100, time.Second}, {1000, 2 * time.Second}, {5000, 4 * time.Second}} {
-		if !b.Run(fmt.Sprint("Detect/", size.objects), func(b *testing.B) { detection(b, t, size.objects, size.rest) }) ||
+		if !b.Run(fmt.Sprint("Detect/", size.objects), func(b *testing.B) { detection(b, t, size.objects/2, false) }) ||
 			!b.Run(fmt.Sprint("Copy/", size.objects), func(b *testing.B) { copying(b, t, size.objects, size.rest) }) {
 			return // an incomplete table is not saved
 		}
 	}
-	t.save(b)
+	if b.Run("Detect/15000", func(b *testing.B) { detection(b, t, 5000, true) }) {
+		t.save(b)
+	}
 }
 
 // copying fills the token of a second node with one package, and then has single keys synchronized automatically.
