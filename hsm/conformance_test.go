@@ -15,6 +15,7 @@ import (
 	"errors"
 	"math/big"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,6 +98,9 @@ func TestSelfTest(t *testing.T) {
 			}
 			for _, a := range abilities {
 				known := slices.ContainsFunc(mod.cannot, func(k string) bool { return a.Name == k || a.Name == "export and import "+k })
+				if mod.name == "SoftHSM" && strings.HasSuffix(a.Name, "Ed25519") {
+					known = !hsmtest.SoftHSM27(t)
+				}
 				if a.OK == known {
 					t.Errorf("%s: ok=%v (%s)", a.Name, a.OK, a.Note)
 				}

@@ -116,7 +116,8 @@ type Key struct {
 	Type  string // "RSA", "EC", "Ed25519", "AES", "generic", "HMAC-SHA256" …, or "0x…" for a type this program does not handle
 	Bits  int    // modulus bits of RSA keys, value bits of secret keys where the token tells
 	Curve string // see package pubkey, or the hex of other parameters
-	// Params is CKA_EC_PARAMS where it is not the object identifier of Curve.
+	// Params is CKA_EC_PARAMS where it is not the object identifier of Curve. For Ed25519 it is that of the public key
+	// object, where it is not the name of the curve.
 	Params []byte
 	ID     []byte // CKA_ID
 	Label  string // CKA_LABEL, byte for byte; see Shown
@@ -138,6 +139,7 @@ type Key struct {
 	Local       bool // made on this token
 	Rules       Rules
 	Filled      bool // wrapping would change its value, so that it would make other MACs elsewhere
+	NoWrap      bool // the module is known not to wrap keys of this type
 	Templates   bool // what it wraps or unwraps has to fit a template (CKA_WRAP_TEMPLATE and its siblings)
 
 	// Mechanisms are the only ones the key may be used with (CKA_ALLOWED_MECHANISMS); none means any.

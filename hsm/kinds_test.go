@@ -2,6 +2,8 @@ package hsm_test
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"fmt"
 	"reflect"
 	"testing"
 	"time"
@@ -41,7 +43,7 @@ func TestKindsTravel(t *testing.T) {
 	}
 }
 
-// SoftHSM fills values up with zeros when it wraps them. HMAC does so too, but not with long ones.
+// SoftHSM 2.6 fills values up with zeros when it wraps them. HMAC does so too, but not with long ones.
 func TestFilled(t *testing.T) {
 	config := hsmtest.SoftHSM(t, t.TempDir())
 	tok := hsmtest.NewToken(t, hsmtest.Start(t, config), "filled")
@@ -50,8 +52,9 @@ func TestFilled(t *testing.T) {
 		other.CreateFrom(hsmtest.Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_CLASS: pkcs11.CKO_SECRET_KEY, pkcs11.CKA_KEY_TYPE: pkcs11.CKK_GENERIC_SECRET,
 			pkcs11.CKA_ID: []byte{byte(size)}, pkcs11.CKA_EXTRACTABLE: true, pkcs11.CKA_VALUE: bytes.Repeat([]byte{1}, size)})
 	}
+	fills := !hsmtest.SoftHSM27(t)
 	for _, k := range objects(t, tok).Keys {
-		if k.Filled != (k.ID[0] == 65) {
+		if k.Filled != (fills && k.ID[0] == 65) {
 			t.Errorf("a secret of %d bytes: filled up %v", k.ID[0], k.Filled)
 		}
 	}
@@ -77,5 +80,26 @@ func TestTemplates(t *testing.T) {
 		if k.Templates != (string(k.ID) == "kek") {
 			t.Errorf("%s: templates %v", k.Name(), k.Templates)
 		}
+	}
+}
+
+// A secret is recognized by its check value, so that must not change when SoftHSM is upgraded.
+func TestCheckValuesOfShortSecrets(t *testing.T) {
+	config := hsmtest.SoftHSM(t, t.TempDir())
+	tok := hsmtest.NewToken(t, hsmtest.Start(t, config), "short")
+	other := hsmtest.NewForeign(t, config, "short", hsmtest.Code)
+	for size := 9; size <= 33; size++ {
+		other.CreateFrom(hsmtest.Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_CLASS: pkcs11.CKO_SECRET_KEY, pkcs11.CKA_KEY_TYPE: pkcs11.CKK_GENERIC_SECRET,
+			pkcs11.CKA_ID: []byte{byte(size)}, pkcs11.CKA_EXTRACTABLE: true, pkcs11.CKA_VALUE: bytes.Repeat([]byte{1}, size)})
+	}
+	checks := make([][]byte, 34)
+	for _, k := range objects(t, tok).Keys {
+		if checks[k.ID[0]] = k.Check; len(k.Check) == 0 {
+			t.Errorf("a secret of %d bytes has no check value", k.ID[0])
+		}
+	}
+	const want = "4acbce112fc5d4fae352a649d00acb7f54aaedce300c2ce52420783787231609" // from SoftHSM 2.6.1
+	if got := fmt.Sprintf("%x", sha256.Sum256(bytes.Join(checks, nil))); got != want {
+		t.Errorf("the check values have the digest %s", got)
 	}
 }

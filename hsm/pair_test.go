@@ -152,7 +152,7 @@ func (p pairs) certified() {
 func (p pairs) inDoubt() {
 	for label, change := range map[string][]any{
 		"asks":       {pkcs11.CKA_ALWAYS_AUTHENTICATE, true},
-		"other ways": {pkcs11.CKA_ALLOWED_MECHANISMS, hsmtest.Number(pkcs11.CKM_ECDSA_SHA256)}, // which SoftHSM has not
+		"other ways": {pkcs11.CKA_ALLOWED_MECHANISMS, hsmtest.Number(pkcs11.CKM_ECDSA_SHA1)}, // which no proof uses
 		"may not":    {pkcs11.CKA_SIGN, false, pkcs11.CKA_COPYABLE, false},
 	} {
 		pair := hsmtest.NewECPair(p, elliptic.P256())

@@ -260,7 +260,7 @@ func (k Key) checkPublic(version int) error {
 	case version < 2 && public.Type == TypeEC && !slices.Contains([]string{CurveP256, CurveP384, CurveP521}, public.Curve):
 		return fmt.Errorf("an EC key on %s; allowed are P-256, P-384 and P-521", public.Curve)
 	case public.Type == pubkey.X25519:
-		return errors.New("an X25519 key does not travel")
+		return errors.New("an X25519 key cannot sign, so no other node could prove that it has the key")
 	case public.Type != k.Type || public.Bits != k.Bits || public.Curve != k.Curve:
 		return fmt.Errorf("the public key (type %s, bits %d, curve %q) is not what the key is said to be "+
 			"(type %.20s, bits %d, curve %.20q)",

@@ -76,8 +76,11 @@ func library(t testing.TB, what string, paths ...string) string {
 	return ""
 }
 
-// SoftHSMLibrary finds SoftHSM's module.
+// SoftHSMLibrary finds SoftHSM's module. KEYFERRY_SOFTHSM names another one than the system's.
 func SoftHSMLibrary(t testing.TB) string {
+	if path := os.Getenv("KEYFERRY_SOFTHSM"); path != "" {
+		return library(t, path, path)
+	}
 	return library(t, "SoftHSM (Debian package softhsm2)", "/usr/lib/softhsm/libsofthsm2.so", "/usr/lib64/pkcs11/libsofthsm2.so")
 }
 

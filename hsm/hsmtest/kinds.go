@@ -2,11 +2,29 @@ package hsmtest
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
+	"testing"
 
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/miekg/pkcs11"
 )
+
+const mechEdwardsGen = 0x1055 // CKM_EC_EDWARDS_KEY_PAIR_GEN
+
+// SoftHSM27 reports whether the SoftHSM of the tests has version 2.7 or later.
+func SoftHSM27(t testing.TB) bool {
+	t.Helper()
+	info, err := Start(t, SoftHSM(t, t.TempDir())).Info(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var major, minor int
+	if _, err := fmt.Sscanf(info.Version, "%d.%d", &major, &minor); err != nil {
+		t.Fatal(err)
+	}
+	return major > 2 || minor >= 7
+}
 
 // CreateKinds creates one key of each unusual kind that SoftHSM can wrap, and returns their number.
 func (f *Foreign) CreateKinds() (n int) {
@@ -41,6 +59,10 @@ func (f *Foreign) CreateKinds() (n int) {
 	pair("public names", pkcs11.CKM_EC_KEY_PAIR_GEN, with(p256, Template{pkcs11.CKA_LABEL: "of its own", pkcs11.CKA_DERIVE: true, pkcs11.CKA_START_DATE: []byte("20260102"), pkcs11.CKA_SUBJECT: []byte{0x30, 0}}), nil)
 	pair("large exponent", pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, Template{pkcs11.CKA_MODULUS_BITS: 2048, pkcs11.CKA_PUBLIC_EXPONENT: []byte{1, 0, 0, 0, 1}}, nil)
 	pair(string(bytes.Repeat([]byte("long "), 60)), pkcs11.CKM_EC_KEY_PAIR_GEN, p256, nil)
+	if SoftHSM27(f.t) {
+		pair("Ed25519 by name", mechEdwardsGen, Template{pkcs11.CKA_EC_PARAMS: edwards25519}, nil)
+		pair("Ed25519 by OID", mechEdwardsGen, Template{pkcs11.CKA_EC_PARAMS: "\x06\x03\x2b\x65\x70"}, nil)
+	}
 	for _, k := range []struct {
 		id      string
 		keyType uint

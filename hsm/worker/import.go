@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/pubkey"
 	"github.com/miekg/pkcs11"
 )
 
@@ -251,6 +252,9 @@ func (w *worker) persist(tr *transfer, k hsm.Incoming, proving pkcs11.ObjectHand
 // openKey unwraps a key with every attribute given, as a session or a token object. The caller holds the
 // lock.
 func (w *worker) openKey(tr *transfer, k hsm.Incoming, token bool, u hsm.Usage) (pkcs11.ObjectHandle, error) {
+	if k.Type == pubkey.Ed25519 && w.profile.noEdwards {
+		return 0, &hsm.Error{Code: hsm.Unsupported, Detail: "it cannot unwrap Ed25519 keys: use another module on this node, such as SoftHSM 2.7"}
+	}
 	class := classOf(k.Class)
 	kt, _ := keyTypeOf(k.Type)
 	a := attributes{

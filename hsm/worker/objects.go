@@ -226,9 +226,13 @@ func (w *worker) key(h pkcs11.ObjectHandle, o object, public, certs []object) hs
 		}
 	}
 	k.Public, k.Doubt = o.public, o.doubt
+	k.NoWrap = k.Type == pubkey.Ed25519 && w.profile.noEdwards
 	for _, p := range public { // the first in the alphabet counts, since the order of objects changes
 		if k.PublicObject && label(p) >= k.PublicStored.Label {
 			continue
+		}
+		if params := p.values[pkcs11.CKA_EC_PARAMS]; k.Type == pubkey.Ed25519 && !bytes.Equal(params, edwards25519) {
+			k.Params = params
 		}
 		k.PublicObject, k.PublicUsage = true, usage(p)
 		k.PublicStored = hsm.Stored{ID: p.values[pkcs11.CKA_ID], Label: label(p), Subject: p.values[pkcs11.CKA_SUBJECT],

@@ -33,6 +33,11 @@ type profile struct {
 	noSeal bool
 	// noData is true where no data object can be put on a token.
 	noData bool
+	// noWhole is true where CKM_RSA_AES_KEY_WRAP must not be used even if it is listed: SoftHSM 2.7 ignores the hash in its
+	// parameters, and no other module can open the result.
+	noWhole bool
+	// noEdwards is true where Ed25519 keys are neither wrapped nor unwrapped in the form of RFC 8410.
+	noEdwards bool
 	// terse is true where an RSA key that wraps is its modulus in CKA_VALUE, what is unwrapped needs its algorithm, and a private key
 	// brings its public key object along.
 	terse bool
@@ -56,8 +61,8 @@ const (
 
 // profiles is the module table. A module that no row names gets the last one.
 var profiles = []profile{
-	{name: "SoftHSM 2", manufacturer: "SoftHSM", kwp: mechKeyWrapPad, copies: true, fills: true, overlooks: true, noDates: true},
-	{name: "NSS softoken", manufacturer: "Mozilla", kwp: mechKeyWrapKWP, ecPoint: attrNSSDatabase, noUsages: true, noMechanisms: true, noSeal: true, noData: true, oneToken: "NSS Certificate DB"},
+	{name: "SoftHSM 2", manufacturer: "SoftHSM", kwp: mechKeyWrapPad, copies: true, noWhole: true, overlooks: true, noDates: true},
+	{name: "NSS softoken", manufacturer: "Mozilla", kwp: mechKeyWrapKWP, ecPoint: attrNSSDatabase, noUsages: true, noMechanisms: true, noSeal: true, noData: true, noEdwards: true, oneToken: "NSS Certificate DB"},
 	{name: "YubiHSM 2", manufacturer: "Yubico", kwp: mechKeyWrapKWP, terse: true},
 	{name: "PKCS#11 3.0", kwp: mechKeyWrapKWP},
 }
@@ -65,6 +70,9 @@ var profiles = []profile{
 func profileFor(info pkcs11.Info) profile {
 	for _, p := range profiles {
 		if strings.HasPrefix(info.ManufacturerID, p.manufacturer) {
+			if v := info.LibraryVersion; p.manufacturer == "SoftHSM" && v.Major == 2 && v.Minor < 7 {
+				p.fills, p.noEdwards = true, true
+			}
 			return p
 		}
 	}

@@ -125,20 +125,27 @@ func (w *worker) standInFor(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) ([]by
 		return nil, err
 	}
 	defer w.ctx.DestroyObject(s, kek)
-	blob, err := w.direct.wrapKey(s, w.kwp(s), kek, h, hsm.MaxWrapped)
-	if err != nil {
-		return nil, err
+	var check []byte
+	// SoftHSM 2.7 fills a short secret up only with the second mechanism. Its check value must stay what it was in 2.6.
+	for _, by := range []uint{w.kwp(s), pkcs11.CKM_AES_KEY_WRAP} {
+		var blob []byte
+		if blob, err = w.direct.wrapKey(s, by, kek, h, hsm.MaxWrapped); err != nil {
+			break
+		}
+		if check, err = w.standInCheck(s, by, kek, blob); err == nil {
+			break
+		}
 	}
-	return w.standInCheck(s, kek, blob)
+	return check, err
 }
 
 // standInCheck is the check value of the secret in a blob. The caller holds the lock for writing.
-func (w *worker) standInCheck(s pkcs11.SessionHandle, kek pkcs11.ObjectHandle, blob []byte) ([]byte, error) {
+func (w *worker) standInCheck(s pkcs11.SessionHandle, by uint, kek pkcs11.ObjectHandle, blob []byte) ([]byte, error) {
 	t, err := standIn(len(blob) - 8)
 	if err != nil {
 		return nil, err
 	}
-	h, err := w.ctx.UnwrapKey(s, mechanism(w.kwp(s), nil), kek, blob, sessionSecret(t.keyType, hsm.UseSign, attr(pkcs11.CKA_EXTRACTABLE, false)))
+	h, err := w.ctx.UnwrapKey(s, mechanism(by, nil), kek, blob, sessionSecret(t.keyType, hsm.UseSign, attr(pkcs11.CKA_EXTRACTABLE, false)))
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +164,9 @@ func (w *worker) proveSecret(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming
 	})
 	if !bytes.Equal(check, k.Check) && tr.head == nil { // the source may have needed a stand-in where this token does not
 		w.writing(func() (err error) {
-			check, err = w.standInCheck(tr.session, tr.secret, k.Blob)
+			if check, err = w.standInCheck(tr.session, w.kwp(tr.session), tr.secret, k.Blob); err != nil {
+				check, err = w.standInFor(tr.session, h)
+			}
 			return err
 		})
 	}

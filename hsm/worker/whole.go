@@ -26,7 +26,7 @@ var temporaryName = attributes{attr(pkcs11.CKA_ID, []byte(hsm.Temporary)), attr(
 // hasWhole reports whether the token of a session lists CKM_RSA_AES_KEY_WRAP.
 func (w *worker) hasWhole(s pkcs11.SessionHandle) bool {
 	info, err := w.ctx.GetSessionInfo(s)
-	if err != nil {
+	if err != nil || w.profile.noWhole {
 		return false
 	}
 	list, err := w.ctx.GetMechanismList(info.SlotID)

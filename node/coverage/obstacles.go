@@ -67,7 +67,7 @@ var obstacles = map[string]obstacleText{
 		text:   "it asks for its code each time it is used (CKA_ALWAYS_AUTHENTICATE), so no other node could test it",
 		before: "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it could not be proved elsewhere"},
 	ObstacleDestroyed:    {text: "somebody has ordered this key to be destroyed on all nodes", before: "it is destroyed everywhere, by order"},
-	ObstacleType:         {lasts: true, text: "keys of this type cannot be copied", before: "keys of this kind cannot travel"},
+	ObstacleType:         {lasts: true, text: "its HSM cannot wrap keys of this type: use an EC or RSA key, or a module that wraps Ed25519 keys, such as SoftHSM 2.7", before: "keys of this kind cannot travel"},
 	ObstacleFormat:       {lasts: true, text: "keys of this type cannot be copied: %s", before: "keys of this kind cannot travel: %s"},
 	ObstacleDoubt:        {text: "it is not certain which key this is: %s", before: "it is not certain which key this is: %s"},
 	ObstacleWithheld:     {text: "its HSM does not release it: %s", before: "its HSM does not give it out: %s"},

@@ -108,7 +108,7 @@ func Obstacle(k hsm.Key) string {
 		return coverage.ObstaclePublic
 	case k.Class == hsm.SecretKey && len(k.Check) == 0:
 		return coverage.ObstacleCheck
-	case k.Type == pubkey.Ed25519 || k.Type == pubkey.X25519:
+	case k.NoWrap:
 		return coverage.ObstacleType
 	}
 	return ""

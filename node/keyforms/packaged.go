@@ -74,6 +74,9 @@ func sortedNames(u hsm.Usage) []string {
 func Known(k hsm.Key, protocol int) hsm.Key {
 	if protocol < protocolPackages {
 		k.PublicUsage &^= hsm.UseVerifyRecover
+		if k.Type == syncpkg.TypeEd25519 {
+			k.Params = nil
+		}
 	}
 	return k
 }
