@@ -30,7 +30,7 @@ func ways() map[string]way {
 	}
 	codes := func(c *BeginAct) { c.Slot, c.Permission = "payments", MayManageCodes }
 	keys := func(c *BeginAct) { c.Permission = MayManageKeys }
-	escrows := func(c *BeginAct) { c.Permission, c.Escrow, c.Kinds = MayManageKeys, "master-1", []string{UseOther} }
+	escrows := func(c *BeginAct) { c.Permission, c.Escrow, c.Kinds = MayManageKeys, "master-1", ListOf(UseOther) }
 	app := App{Name: "spy", Slots: []string{"payments"}, Restart: Restart{Kind: RestartNone}}
 	deliver := app
 	deliver.Delivery = Delivery{Kind: DeliverFile}
@@ -53,9 +53,9 @@ func ways() map[string]way {
 		"a token let in by its custodians":   {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: admitting}, append([]string{custodyPut, slotChangeCode, seatAdmit, slotCreate, slotSetMode}, travel...)},
 		"another shared code":                {"node1", anna, &PutSplit{Slot: "payments", Base: base, Split: another}, []string{custodyPut, slotChangeCode, slotSetMode}},
 		"a package":                          {"node1", anna, act(syncBuild, nil), []string{syncBuild}},
-		"a package with a key removed there": {"node1", anna, act(syncBuild, func(c *BeginAct) { c.Keys, c.Nodes = []ActKey{{"key-9", ""}}, []string{"node2"} }), []string{syncBuild, keysRestore}},
-		"keys from a backup":                 {"node2", anna, act(backupRestore, func(c *BeginAct) { c.Keys = []ActKey{{"key-1", ""}} }), []string{backupRestore}},
-		"a removed key from a backup":        {"node2", anna, act(backupRestore, func(c *BeginAct) { c.Keys = []ActKey{{"key-9", ""}} }), []string{backupRestore, keysRestore}},
+		"a package with a key removed there": {"node1", anna, act(syncBuild, func(c *BeginAct) { c.Keys, c.Nodes = ListOf(ActKey{"key-9", ""}), ListOf("node2") }), []string{syncBuild, keysRestore}},
+		"keys from a backup":                 {"node2", anna, act(backupRestore, func(c *BeginAct) { c.Keys = ListOf(ActKey{"key-1", ""}) }), []string{backupRestore}},
+		"a removed key from a backup":        {"node2", anna, act(backupRestore, func(c *BeginAct) { c.Keys = ListOf(ActKey{"key-9", ""}) }), []string{backupRestore, keysRestore}},
 		"keys that travel automatically":     {"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: Automatic}}, travel},
 		"keys that travel once released":     {"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: OnApproval}}, []string{slotSync}},
 		"deletions that others follow":       {"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: OnApproval, Deletions: 60}}, []string{slotSync, keyDestroy, keyRemoveHere}},

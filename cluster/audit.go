@@ -86,7 +86,7 @@ type Act struct {
 	Object  string    `json:"object"`
 	Started time.Time `json:"started"`
 
-	Passed []string `json:"passed,omitempty" since:"3"` // acts whose policies others have approved it under
+	Passed List[string] `json:"passed,omitzero" since:"3"` // acts whose policies others have approved it under
 
 	Recovers string `json:"recovers,omitempty" since:"3"` // fingerprint of the key that it takes from escrow
 }
@@ -106,14 +106,14 @@ type BeginAct struct {
 
 	Whole string `json:"whole,omitempty" since:"3"` // the whole detail, where Detail has only its beginning, for those who approve the act
 
-	Mode  string   `json:"mode,omitempty" since:"3"`  // of a token that is new to a slot: who will have its code
-	Keys  []ActKey `json:"keys,omitempty" since:"3"`  // that it is about, where others have to approve it
-	Nodes []string `json:"nodes,omitempty" since:"3"` // that get them
+	Mode  string       `json:"mode,omitempty" since:"3"` // of a token that is new to a slot: who will have its code
+	Keys  List[ActKey] `json:"keys,omitzero" since:"3"`  // that it is about, where others have to approve it
+	Nodes List[string] `json:"nodes,omitzero" since:"3"` // that get them
 
-	Kinds  []string `json:"kinds,omitempty" since:"3"`  // of the keys that it is about: what they are for after it
-	Brings bool     `json:"brings,omitempty" since:"3"` // they are from another cluster
-	Signer string   `json:"signer,omitempty" since:"3"` // label of the slot with whose CA key it signs, where that is not the key itself
-	Escrow string   `json:"escrow,omitempty" since:"3"` // fingerprint of the master escrow key for which it wraps a key
+	Kinds  List[string] `json:"kinds,omitzero" since:"3"`   // of the keys that it is about: what they are for after it
+	Brings bool         `json:"brings,omitempty" since:"3"` // they are from another cluster
+	Signer string       `json:"signer,omitempty" since:"3"` // label of the slot with whose CA key it signs, where that is not the key itself
+	Escrow string       `json:"escrow,omitempty" since:"3"` // fingerprint of the master escrow key for which it wraps a key
 }
 
 // An ActKey names a key to those who approve an act on it.
@@ -151,22 +151,22 @@ func (c *BeginAct) validate() error {
 			return err
 		}
 	}
-	for _, kind := range c.Kinds {
+	for _, kind := range c.Kinds.Items() {
 		if err := checkOneOf("kind of keys", kind, HeldKinds()...); err != nil {
 			return err
 		}
 	}
-	for _, k := range c.Keys {
+	for _, k := range c.Keys.Items() {
 		if err := check(checkToken("key fingerprint", k.Fingerprint), checkText("label of a key", k.Label, maxKeyLabel)); err != nil {
 			return err
 		}
 	}
-	if len(c.Nodes) > 0 {
-		if err := checkNames("the act", c.Nodes, maxNodes); err != nil {
+	if len(c.Nodes.Items()) > 0 {
+		if err := checkNames("the act", c.Nodes.Items(), maxNodes); err != nil {
 			return err
 		}
 	}
-	return check(checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
+	return check(checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys.Items()), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
 		checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
 }
 
@@ -182,7 +182,7 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 	case escrowRecover:
 		return s.mayRecover(c, m)
 	case keyRemoveHere:
-		for _, k := range c.Keys {
+		for _, k := range c.Keys.Items() {
 			if err := s.keepsMaster(k.Fingerprint); err != nil {
 				return err
 			}
@@ -197,7 +197,7 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 	}
 	if c.Act == escrowRecover {
 		act := s.Acts[c.ID]
-		act.Recovers = c.Keys[0].Fingerprint
+		act.Recovers = c.Keys.Items()[0].Fingerprint
 		s.Acts = with(s.Acts, c.ID, act)
 	}
 	if m.Actor.Kind == ByNode || s.Protocol() < protocolGuards { // a node passes policies without anybody's approval
@@ -205,9 +205,11 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 	}
 	if rules := s.policiesOn(c, m.Actor, m.Node); len(rules) > 0 {
 		act := s.Acts[c.ID]
+		var passed []string
 		for _, p := range rules {
-			act.Passed = append(act.Passed, p.Act)
+			passed = append(passed, p.Act)
 		}
+		act.Passed = ListOf(passed...)
 		s.Acts = with(s.Acts, c.ID, act)
 	}
 	return nil

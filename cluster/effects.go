@@ -108,15 +108,16 @@ func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 	case seatRemove:
 		return s.effectsOfLeaving(c.Slot, node)
 	case backupRestore, escrowRecover:
-		for _, k := range c.Keys {
+		for _, k := range c.Keys.Items() {
 			_, gone := s.Keys[c.Slot][node].Gone[k.Fingerprint]
 			if _, ordered := s.Destruction(c.Slot, k.Fingerprint); gone || ordered {
 				return []string{keysRestore}
 			}
 		}
 	case syncBuild:
-		for _, k := range c.Keys {
-			if slices.ContainsFunc(c.Nodes, func(to string) bool { _, gone := s.Keys[c.Slot][to].Gone[k.Fingerprint]; return gone }) {
+		receivers := c.Nodes.Items()
+		for _, k := range c.Keys.Items() {
+			if slices.ContainsFunc(receivers, func(to string) bool { _, gone := s.Keys[c.Slot][to].Gone[k.Fingerprint]; return gone }) {
 				return []string{keysRestore}
 			}
 		}

@@ -72,9 +72,9 @@ type Error struct {
 	Reason string `json:"reason,omitempty"` // code of a refusal by apply; see Sentence
 	Values string `json:"values,omitempty"` // what its sentence names, separated by tabs
 
-	field string // see FieldOf
-	args  []any  // the same as Values, as refuse got them
-	alert string // of the audit entry that records it; empty: that of the code
+	field    string // see FieldOf
+	recorded string // the sentence that protocol 2 records
+	alert    string // of the audit entry that records it; empty: that of the code
 }
 
 func (e *Error) Error() string { return e.Message }

@@ -361,13 +361,14 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	if err := Authorize(s, m.Actor, m.Node, MayRecover, c.Slot); err != nil {
 		return err
 	}
-	if len(c.Keys) != 1 || c.Object != "slot/"+c.Slot {
+	keys := c.Keys.Items()
+	if len(keys) != 1 || c.Object != "slot/"+c.Slot {
 		return refuse("escrow-one-key")
 	}
-	fp := c.Keys[0].Fingerprint
+	fp := keys[0].Fingerprint
 	e, kept := s.Escrow.Keys[fp]
-	if !kept || e.Label != c.Keys[0].Label { // approvers read the label
-		return refuse("not-in-escrow", clip(c.Keys[0].Label))
+	if !kept || e.Label != keys[0].Label { // approvers read the label
+		return refuse("not-in-escrow", clip(keys[0].Label))
 	}
 	slot, seat, err := s.seat(c.Slot, m.Node)
 	if err != nil {

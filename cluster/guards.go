@@ -53,7 +53,7 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	var passed []string
 	for _, act := range s.Acts {
 		if act.Act == slotCreate && act.Node == m.Node && act.Object == "slot/"+slot.Label {
-			passed = append(passed, act.Passed...)
+			passed = append(passed, act.Passed.Items()...)
 		}
 	}
 	for _, act := range s.joining(slot, seat) {

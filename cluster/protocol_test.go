@@ -122,6 +122,9 @@ func TestFields(t *testing.T) {
 
 // fields names those of a struct as JSON has them, and those within them. One that came after since says so: "traits:2".
 func fields(of reflect.Type, since int, within []reflect.Type) (list []string) {
+	if items, ok := of.MethodByName("Items"); ok { // a List
+		of = items.Type.Out(0)
+	}
 	for of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice || of.Kind() == reflect.Map {
 		of = of.Elem()
 	}

@@ -18,7 +18,7 @@ type refusal struct {
 
 // refuse makes the Error for a code of refusals.
 func refuse(reason string, values ...any) *Error {
-	e := &Error{Code: refusals[reason].class, Reason: reason, args: values}
+	e := &Error{Code: refusals[reason].class, Reason: reason, recorded: sentenceBefore(reason, values)}
 	for i, v := range values {
 		text := fmt.Sprint(v)
 		switch v := v.(type) {
@@ -95,12 +95,16 @@ func (e *Error) before() string {
 	if e.Reason == "" {
 		return e.Message
 	}
-	text, other := recordedBefore[e.Reason]
+	return e.recorded
+}
+
+func sentenceBefore(reason string, values []any) string {
+	text, other := recordedBefore[reason]
 	if !other {
-		text = refusals[e.Reason].text
+		text = refusals[reason].text
 	}
 	var words []string
-	for _, v := range e.args {
+	for _, v := range values {
 		words = append(words, fmt.Sprint(v))
 	}
 	return fill(text, words)

@@ -63,15 +63,16 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 // turns reports whether a certificate makes a key one of another kind. That is like creating such a key.
 func (c *BeginAct) turns(s *State, kind string) bool {
 	certifies := c.Act == certificateIssue || c.Act == certificateImport || c.Act == "certificate.request"
-	return certifies && len(c.Keys) == 1 && s.KeyKind(c.Slot, c.Keys[0].Fingerprint) != kind
+	keys := c.Keys.Items()
+	return certifies && len(keys) == 1 && s.KeyKind(c.Slot, keys[0].Fingerprint) != kind
 }
 
 // kindsIn are the kinds of keys that a command is about. An act that names none may be about all of them.
 func (s *State) kindsIn(cmd Command) []string {
 	switch c := cmd.(type) {
 	case *BeginAct:
-		if len(c.Kinds) > 0 {
-			return c.Kinds
+		if kinds := c.Kinds.Items(); len(kinds) > 0 {
+			return kinds
 		}
 		return KeyKinds()
 	case *ReleaseKeys:

@@ -70,12 +70,12 @@ func slotOps(kind string) map[string]Command {
 		if _, command := kinds[act]; command || !slices.Contains([]string{"creates", "brings", "works", "accounts", "escrows"}, rule) {
 			continue
 		}
-		c := &BeginAct{ID: "act-1", Act: act, Object: "slot/rootca", Slot: "rootca", Permission: MayManageKeys, Kinds: []string{kind}}
+		c := &BeginAct{ID: "act-1", Act: act, Object: "slot/rootca", Slot: "rootca", Permission: MayManageKeys, Kinds: ListOf(kind)}
 		if p, other := by[act]; other {
 			c.Permission = p
 		}
 		if strings.HasPrefix(act, "certificate.") {
-			c.Keys = []ActKey{{"key-" + kind, ""}}
+			c.Keys = ListOf(ActKey{"key-" + kind, ""})
 		}
 		ops[act] = c
 	}
@@ -202,13 +202,13 @@ func TestSlotsAreObeyedAnotherWay(t *testing.T) {
 			t.Errorf("%s: %v, want %q", what, err, want)
 		}
 	}
-	ca := act(BeginAct{Act: certificateIssue, Kinds: []string{UseCA}, Keys: []ActKey{{"key-tls", ""}}})
+	ca := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseCA), Keys: ListOf(ActKey{"key-tls", ""})})
 	refused("a CA certificate for another key, where CA keys are not created", limit(base, "tls", UseCA, UseOther, UseNewOther), ca, "slot-not-for tls new CA keys")
 	refused("one where they are", limit(base, "tls", UseNewCA), ca, "")
-	signed := act(BeginAct{Act: certificateIssue, Kinds: []string{UseOther}, Keys: ca.Keys, Signer: "rootca"})
+	signed := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseOther), Keys: ca.Keys, Signer: "rootca"})
 	refused("a certificate by the CA of a slot without CA keys", limit(base, "rootca", UseOther), signed, "slot-not-for rootca CA keys")
 	refused("one by a CA that others use", play(t, base, step{"node1", anna, &SetPartition{Slot: "rootca", Uses: Uses(), Accounts: NoAccounts}}), signed, "slot-of-others carl rootca")
-	foreign := act(BeginAct{Act: backupRestore, Kinds: []string{UseCA}, Brings: true})
+	foreign := act(BeginAct{Act: backupRestore, Kinds: ListOf(UseCA), Brings: true})
 	refused("keys from the backup of another cluster", limit(base, "tls", UseNewCA), foreign, "slot-not-for tls existing CA keys")
 	refused("an act that does not say what its keys are for", limit(base, "tls", UseNewCA, UseNewOCSP), act(BeginAct{Act: keyCreate}), "slot-not-for tls new keys for other purposes")
 

@@ -68,7 +68,7 @@ type (
 	InitTokenReply struct {
 		Token TokenInfo // the new one
 		Slot  uint      // where it is
-		Info  Info
+		Info  *Info
 	}
 	CodeArgs struct {
 		Serial, Label string

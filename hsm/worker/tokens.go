@@ -129,7 +129,7 @@ func (w *worker) find(serial, label string) (hsm.TokenInfo, error) {
 func (w *worker) initToken(a hsm.InitTokenArgs) (hsm.InitTokenReply, error) {
 	defer clear(a.OfficerCode)
 	defer clear(a.Code)
-	var made hsm.InitTokenReply
+	made := hsm.InitTokenReply{Info: new(hsm.Info)}
 	err := w.writing(func() error { // from the look at the slot to its new code, so that nobody else takes it in between
 		free, err := w.freeSlot(a)
 		if err != nil {
@@ -139,7 +139,7 @@ func (w *worker) initToken(a hsm.InitTokenArgs) (hsm.InitTokenReply, error) {
 			return err
 		}
 		made.Slot = free.SlotID
-		made.Info, err = w.describe()
+		*made.Info, err = w.describe()
 		if i := slices.IndexFunc(made.Info.Tokens, func(t hsm.TokenInfo) bool { return t.SlotID == made.Slot }); i >= 0 {
 			made.Token = made.Info.Tokens[i]
 		}

@@ -71,9 +71,9 @@ func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *clust
 
 // Begin is the first record of an act.
 func (a Act) Begin(id string) *cluster.BeginAct {
-	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(), Kinds: a.Kinds, Signer: a.Signer, Escrow: a.Escrow}
+	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(), Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow}
 	if a.Key.Fingerprint != "" {
-		begin.Keys = []cluster.ActKey{a.Key}
+		begin.Keys = cluster.ListOf(a.Key)
 	}
 	if begin.Detail != a.Detail {
 		begin.Digest, begin.Whole = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail))), cleaned(a.Detail, mostWhole)
@@ -174,7 +174,7 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	}
 	began := time.Now().UTC().Format(time.RFC3339)
 	id := a.begin()
-	begin := &cluster.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: act.Kinds,
+	begin := &cluster.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: cluster.ListOf(act.Kinds...),
 		Detail: Line("begun at " + began + " without a quorum; " + act.Detail)}
 	if err := a.keep(waiting{Begin: begin, Actor: act.Actor}); err != nil {
 		err = fmt.Errorf("nothing was done, because it could not be recorded: %w", err)

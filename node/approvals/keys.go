@@ -34,11 +34,12 @@ func askedKeys(s *cluster.State, a cluster.Approval) []Key {
 	}
 	switch c := a.Asks().(type) {
 	case *cluster.BeginAct:
-		if len(c.Keys) == 0 {
+		keys := c.Keys.Items()
+		if len(keys) == 0 {
 			return nil
 		}
 		known := coverage.KeyNames(s.Keys[c.Slot])
-		for _, k := range c.Keys {
+		for _, k := range keys {
 			list = append(list, Key{c.Slot, k.Label, known[k.Fingerprint].Type, k.Fingerprint})
 		}
 	case *cluster.ReleaseKeys:

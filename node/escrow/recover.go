@@ -48,7 +48,7 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 	}
 	begin := acts.Act{Actor: actor, Permission: cluster.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
 		Detail: fmt.Sprintf("key %q (fingerprint %s) from escrow, to node/%s", kept.Label, acts.Short(fp), e.h.Name())}.Begin("")
-	begin.Keys, begin.Nodes = []cluster.ActKey{{Fingerprint: fp, Label: kept.Label}}, []string{e.h.Name()}
+	begin.Keys, begin.Nodes = cluster.ListOf(cluster.ActKey{Fingerprint: fp, Label: kept.Label}), cluster.ListOf(e.h.Name())
 	var digest string
 	err = e.h.Acts.DoAs(ctx, actor, begin, func() error {
 		digest, err = e.pack(context.WithoutCancel(ctx), begin.ID, r.Slot, kept, w)

@@ -41,7 +41,7 @@ func (k *Keys) Change(ctx context.Context, label string, deed acts.Act, prints [
 	var unchanged error // of some keys, which the record of the act says, and the results
 	begin := deed.Begin("")
 	if deed.Actor.Kind != cluster.ByNode {
-		begin.Keys = acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)
+		begin.Keys = cluster.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)
 	}
 	err = k.h.Acts.DoAs(ctx, deed.Actor, begin, func() error {
 		for batch := range slices.Chunk(keys, hsm.MaxBatch) {

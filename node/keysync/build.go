@@ -68,10 +68,8 @@ func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(
 	}
 	build := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail, Kinds: y.h.State().KindsOf(slot, prints)}.Begin("")
 	if y.h.State().CoveredAct(buildAct) || y.h.State().CoveredAct("keys.restore") {
-		build.Keys = acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)
-		for _, r := range receivers {
-			build.Nodes = append(build.Nodes, r.Node)
-		}
+		build.Keys = cluster.ListOf(acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)...)
+		build.Nodes = cluster.ListOf(nodesOf(receivers)...)
 	}
 	if err := y.h.Acts.AskFor(ctx, actor, build); err != nil {
 		return nil, err
@@ -98,12 +96,14 @@ func digestOfPlan(receivers []coverage.Receiver, keys []string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-func names(receivers []coverage.Receiver) string {
+func names(receivers []coverage.Receiver) string { return strings.Join(nodesOf(receivers), ", ") }
+
+func nodesOf(receivers []coverage.Receiver) []string {
 	var list []string
 	for _, r := range receivers {
 		list = append(list, r.Node)
 	}
-	return strings.Join(list, ", ")
+	return list
 }
 
 // An order is what a package is to hold, and for whom.

@@ -261,7 +261,7 @@ func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from 
 	slices.SortFunc(names, func(a, b cluster.ActKey) int { return strings.Compare(a.Fingerprint, b.Fingerprint) })
 	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s", acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
 	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/" + h.Slot, Detail: detail, Kinds: keyforms.Kinds(rs.h.State(), h.Slot, part.content.Keys)}.Begin("")
-	begin.Keys, begin.Nodes, begin.Brings = names, []string{rs.h.Name()}, from.Foreign
+	begin.Keys, begin.Nodes, begin.Brings = cluster.ListOf(names...), cluster.ListOf(rs.h.Name()), from.Foreign
 	err = rs.h.Acts.DoAs(ctx, actor, begin, func() error {
 		sealing, err := rs.around.Identity.Sealing()
 		if err != nil {

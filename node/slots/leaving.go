@@ -173,7 +173,7 @@ func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, c
 	}
 	detail := strings.Join(append([]string{fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))}, losses...), ". ")
 	remove := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "seat.remove", Object: "slot/" + label, Detail: detail}.Begin("")
-	remove.Keys = l.lost()
+	remove.Keys = cluster.ListOf(l.lost()...)
 	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
 }
 

@@ -1,0 +1,43 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+)
+
+// A List is an immutable list that can be compared with ==, and is an array in JSON. Structs that were released as comparable
+// use it for new fields: with a slice, programs that compare them would no longer compile. The zero List is empty.
+type List[T string | ActKey] struct{ encoded string }
+
+// ListOf returns a List of the items.
+func ListOf[T string | ActKey](items ...T) List[T] {
+	if len(items) == 0 {
+		return List[T]{}
+	}
+	encoded, _ := json.Marshal(items) // strings always marshal
+	return List[T]{string(encoded)}
+}
+
+// Items returns a copy of the items.
+func (l List[T]) Items() (items []T) {
+	if l.encoded != "" {
+		_ = json.Unmarshal([]byte(l.encoded), &items) // ListOf wrote it
+	}
+	return items
+}
+
+// MarshalJSON implements json.Marshaler.
+func (l List[T]) MarshalJSON() ([]byte, error) { return []byte(cmp.Or(l.encoded, "[]")), nil }
+
+// UnmarshalJSON implements json.Unmarshaler. It refuses unknown fields, as the decoder of commands does.
+func (l *List[T]) UnmarshalJSON(data []byte) error {
+	var items []T
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&items); err != nil {
+		return err
+	}
+	*l = ListOf(items...)
+	return nil
+}
