@@ -98,6 +98,7 @@ staticcheck: ## look for mistakes that the compiler and vet do not see
 
 vet:
 	$(GO) vet ./...
+	$(GO) build ./testdata/released
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
 deps-demo:

@@ -172,7 +172,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	takeOn(t, b, "demo", serial)
 	nodetest.Eventually(t, "node1 knows who sees the token", func() bool {
 		v, err := a.Slots.One("demo")
-		return err == nil && fmt.Sprint(v.Same) == "[node2]"
+		return err == nil && fmt.Sprint(v.Same.Items()) == "[node2]"
 	})
 	lockedOut("generated mode", a.Slots.SetMode(t.Context(), console, "demo", cluster.Generated, []byte(manualCode), nil))
 	lockedOut("new codes by schedule", a.Slots.SetRotation(t.Context(), console, "demo", 30))
@@ -192,7 +192,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	}
 	nodetest.Eventually(t, "node1 knows who sees the token whose code it keeps", func() bool {
 		v, err := a.Slots.One("kept")
-		return err == nil && len(v.Same) == 1
+		return err == nil && len(v.Same.Items()) == 1
 	})
 	lockedOut("another generated code", a.Slots.Rotate(t.Context(), console, "kept"))
 

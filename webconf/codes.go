@@ -13,7 +13,7 @@ import (
 
 // RotationDue is when this node replaces the code of the slot by itself; zero: never.
 func (v slotView) RotationDue() time.Time {
-	if v.Slot == nil || len(v.Slot.Same) > 0 {
+	if v.Slot == nil || len(v.Slot.Same.Items()) > 0 {
 		return time.Time{}
 	}
 	seat := cluster.Seat{Node: v.Slot.Node, Mode: v.Slot.Mode, CodeFacts: v.Slot.CodeFacts}

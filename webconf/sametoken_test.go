@@ -13,7 +13,7 @@ import (
 // together has node1 and node2 see the same tokens, which alone hold all keys.
 func together(v *situation.Situation) *situation.Situation {
 	for i := range v.Slots {
-		v.Slots[i].Same, v.Slots[i].Mode = []string{"node2"}, cluster.Manual
+		v.Slots[i].Same, v.Slots[i].Mode = cluster.ListOf("node2"), cluster.Manual
 	}
 	for i := range v.Coverage {
 		k := &v.Coverage[i]

@@ -186,8 +186,8 @@ func (a *app) hsmCommand() *cobra.Command {
 				row("MODULE", m.Name, m.Info.Description+" "+m.Info.Version, cmp.Or(m.Problem, "running"))
 				for _, t := range m.Tokens {
 					use := strings.TrimSpace(t.Use + " " + t.Problem)
-					if len(t.Same) > 0 {
-						use += "; " + sameTokenOn(t.Same)
+					if len(t.Same.Items()) > 0 {
+						use += "; " + sameTokenOn(t.Same.Items())
 					}
 					row("  token", orDash(t.Serial), orDash(t.Label), use)
 				}

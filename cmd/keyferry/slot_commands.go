@@ -120,8 +120,8 @@ those that use the slot. The current code is tried once.`,
 func (a *app) warnSharers(ctx context.Context, label string) error {
 	list, err := get[slotList](ctx, a.client(), "/slots")
 	for _, v := range list.Here {
-		if v.Label == label && len(v.Same) > 0 {
-			fmt.Fprintf(a.err, "%s. The change closes the slot there, too. Open it again with the new code: \"keyferry slots activate %s --node %s\"\n", sameTokenOn(v.Same), label, strings.Join(v.Same, ","))
+		if v.Label == label && len(v.Same.Items()) > 0 {
+			fmt.Fprintf(a.err, "%s. The change closes the slot there, too. Open it again with the new code: \"keyferry slots activate %s --node %s\"\n", sameTokenOn(v.Same.Items()), label, strings.Join(v.Same.Items(), ","))
 		}
 	}
 	return err

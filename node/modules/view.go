@@ -32,7 +32,7 @@ type TokenView struct {
 	Slot    string `json:"slot,omitempty"`
 	Problem string `json:"problem,omitempty"`
 
-	Same []string `json:"same_token,omitempty"` // other nodes that see it, too
+	Same cluster.List[string] `json:"same_token,omitzero"` // other nodes that see it, too
 }
 
 // What a token is used for.

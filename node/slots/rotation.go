@@ -142,7 +142,7 @@ func (s *changer) Tend(ctx context.Context) {
 func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 	for _, v := range s.Here() {
 		var due time.Time
-		if len(v.Same) == 0 { // else it would be refused
+		if len(v.Same.Items()) == 0 { // else it would be refused
 			due = RotationDue(s.h.State().Slots[v.Label], cluster.Seat{Node: v.Node, Mode: v.Mode, CodeFacts: v.CodeFacts})
 		}
 		switch {
