@@ -79,15 +79,6 @@ func (p *Peers) serveState(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "which index?", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), catchUp)
-	defer cancel()
-	s, changed := p.m.Cluster.Watch()
-	for s.Index < index && ctx.Err() == nil {
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-		s, changed = p.m.Cluster.Watch()
-	}
+	s := acts.AwaitState(r.Context(), p.m.Cluster, catchUp, func(s *cluster.State) bool { return s.Index >= index })
 	acts.Respond(w, http.StatusOK, StateOf{Node: p.m.Name(), Index: s.Index, Hash: s.Hash()})
 }

@@ -92,18 +92,10 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 
 // awaitInvite returns the state once it has an invitation, or after a short time: the node that asks may be ahead of this one.
 func (rn *renewal) awaitInvite(hash string) *cluster.State {
-	late := time.After(3 * time.Second)
-	for {
-		s, changed := rn.m.Cluster.Watch()
-		if _, known := s.Invites[hash]; known {
-			return s
-		}
-		select {
-		case <-changed:
-		case <-late:
-			return s
-		}
-	}
+	return acts.AwaitState(context.Background(), rn.m.Cluster, 3*time.Second, func(s *cluster.State) bool {
+		_, known := s.Invites[hash]
+		return known
+	})
 }
 
 // invitation is the hash of the one-time code in a request. While some member runs an older program, which does not pass

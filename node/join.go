@@ -117,19 +117,10 @@ const learnMost = 10 * time.Second
 
 // learn waits until the node knows its cluster, so that what people do next does not find none.
 func (m *Member) learn(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, learnMost)
-	defer cancel()
-	for {
-		s, changed := m.Cluster.Watch()
-		if _, known := s.Nodes[m.Name()]; known {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
+	acts.AwaitState(ctx, m.Cluster, learnMost, func(s *cluster.State) bool {
+		_, known := s.Nodes[m.Name()]
+		return known
+	})
 }
 
 // accept checks what a member answered before any of it is kept.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -86,23 +87,14 @@ func createKey(c *call) error {
 
 // awaitCopies gives automatic synchronization a moment, so that the next page does not report the new key as missing.
 func awaitCopies(c *call, slot, fingerprint string) {
-	late := time.After(2 * time.Second)
-	for {
-		s, changed := c.m.Cluster.Watch()
-		missing := false
+	acts.AwaitState(c.Request().Context(), c.m.Cluster, 2*time.Second, func(s *cluster.State) bool {
 		for node, seat := range s.Slots[slot].Seats {
-			_, has := s.Keys[slot][node].Keys[fingerprint]
-			missing = missing || !has && seat.State == cluster.Active && s.Slots[slot].Takes(node)
+			if _, has := s.Keys[slot][node].Keys[fingerprint]; !has && seat.State == cluster.Active && s.Slots[slot].Takes(node) {
+				return s.Slots[slot].Sync.Mode != cluster.Automatic
+			}
 		}
-		if !missing || s.Slots[slot].Sync.Mode != cluster.Automatic {
-			return
-		}
-		select {
-		case <-changed:
-		case <-late:
-			return
-		}
-	}
+		return true
+	})
 }
 
 func apiKeyTypes(c *call) ([]issuing.KeyType, error) {

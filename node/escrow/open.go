@@ -134,20 +134,11 @@ func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, e
 
 // begun finds an act that another node has begun a moment ago.
 func (e *Escrow) begun(ctx context.Context, id string) (*cluster.State, cluster.Act) {
-	late := time.After(3 * time.Second)
-	for {
-		s, changed := e.h.Cluster.Watch()
-		if act, there := s.Acts[id]; there {
-			return s, act
-		}
-		select {
-		case <-changed:
-		case <-late:
-			return s, cluster.Act{}
-		case <-ctx.Done():
-			return s, cluster.Act{}
-		}
-	}
+	s := acts.AwaitState(ctx, e.h.Cluster, 3*time.Second, func(s *cluster.State) bool {
+		_, there := s.Acts[id]
+		return there
+	})
+	return s, s.Acts[id]
 }
 
 // open opens the package key of a key in escrow with the master escrow key on this node's token.

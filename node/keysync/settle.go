@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -16,23 +18,13 @@ const settleTime = 20 * time.Second
 // settle waits until it is known how keys get to the named nodes, or to all that answer. What is still unknown after settleTime
 // is for the plan to refuse.
 func (y *Builder) settle(ctx context.Context, slot string, to []string) {
-	ctx, cancel := context.WithTimeout(ctx, settleTime)
-	defer cancel()
-	for {
-		s, changed := y.h.Cluster.Watch()
+	acts.AwaitState(ctx, y.h.Cluster, settleTime, func(s *cluster.State) bool {
 		names := to
 		if len(names) == 0 {
 			names = slices.Collect(maps.Keys(s.Slots[slot].Seats))
 		}
-		if !slices.ContainsFunc(names, func(node string) bool {
+		return !slices.ContainsFunc(names, func(node string) bool {
 			return node != y.h.Name() && y.around.Peers.Seen(node).Answers && coverage.Settling(s.Slots[slot], y.h.Name(), node)
-		}) {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
+		})
+	})
 }
