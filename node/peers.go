@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"sync"
 	"time"
 
@@ -78,7 +79,7 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+escrow.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Escrow.Serve(w, r) })
 	mux.HandleFunc("GET "+custody.SharesPath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeNeeds(w, r) })
 	mux.HandleFunc("POST "+custody.SharesPath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeShares(w, r) })
-	return p.onceReady(mux)
+	return p.onceReady(p.caughtUp(mux))
 }
 
 // onceReady lets other nodes ask only once all parts of this one are there.
@@ -233,6 +234,7 @@ func (p *Peers) Post(ctx context.Context, node, path string, question, answer an
 		return err
 	}
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set(indexHeader, strconv.FormatUint(p.m.State().Index, 10))
 	resp, err := p.m.link.Client().Do(req)
 	if err != nil {
 		return fmt.Errorf("node %s: %w", node, err)

@@ -43,15 +43,19 @@ func behindOurBack(t testing.TB, m *Member, label string, old, code []byte) {
 // tokenOf is what the module says of a slot's token.
 func tokenOf(t testing.TB, m *Member, label string) hsm.TokenInfo {
 	t.Helper()
-	for _, v := range m.Overview(t.Context()) {
-		for _, token := range v.Tokens {
-			if token.Slot == label {
-				return token.TokenInfo
+	var found hsm.TokenInfo
+	nodetest.Eventually(t, "a module shows the token of slot "+label, func() bool {
+		for _, v := range m.Overview(t.Context()) {
+			for _, token := range v.Tokens {
+				if token.Slot == label {
+					found = token.TokenInfo
+					return true
+				}
 			}
 		}
-	}
-	t.Fatalf("no token is in slot %s", label)
-	return hsm.TokenInfo{}
+		return false
+	})
+	return found
 }
 
 // reopen stops a node and starts it again.

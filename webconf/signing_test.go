@@ -67,7 +67,6 @@ func TestSigning(t *testing.T) {
 	api.ask(post, "/signing-clients", signing.NewClient{Name: "build", Slot: "code", Keys: []string{"release 2026"}}, http.StatusOK, &byToken)
 	cert := clientCertificate(t, "nightly", nil)
 	api.ask(post, "/signing-clients", signing.NewClient{Name: "nightly", Slot: "code", Certificate: cert.Certificate[0]}, http.StatusOK, nil)
-	eventually(t, "node2 knows both clients", func() bool { return len(two.State().SigningClients) == 2 })
 
 	dir := t.TempDir()
 	file := func(name string, b []byte) string {

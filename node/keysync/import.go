@@ -76,7 +76,7 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	}
 	release, ok := y.Acquire(slot)
 	if !ok {
-		return nil, acts.Refusing(fmt.Errorf("%w %q; wait until it has finished", errBusy, slot))
+		return nil, acts.Refusing(fmt.Errorf("slot %q: %w; wait until it has finished", slot, errBusy))
 	}
 	return y.h.Jobs.Start("import", "slot/"+slot, actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer release()

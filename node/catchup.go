@@ -1,0 +1,27 @@
+package node
+
+import (
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// indexHeader carries the log index that the asking node has applied.
+const indexHeader = "Keyferry-Index"
+
+// lagLimit is how long a request waits for that index. A follower usually lags by 100 ms at most.
+const lagLimit = time.Second
+
+// caughtUp delays a request until this node knows what the asking node knows, such as a signing client that was just added.
+// A node that cannot catch up answers from its own state: the index decides nothing else.
+func (p *Peers) caughtUp(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if index, err := strconv.ParseUint(r.Header.Get(indexHeader), 10, 64); err == nil {
+			acts.AwaitState(r.Context(), p.m.Cluster, lagLimit, func(s *cluster.State) bool { return s.Index >= index })
+		}
+		next.ServeHTTP(w, r)
+	})
+}
