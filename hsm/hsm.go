@@ -234,8 +234,9 @@ type Objects struct {
 	Loose  int
 	Unread int // of those: objects that the module fails to read, which may be whole
 	Unkept Unkept
-	Effort Effort // of a glance
-	More   bool   // LookWithin has not yet compared all known objects
+	Effort Effort    // of a glance
+	More   bool      // LookWithin has not yet compared all known objects
+	Due    time.Time // of a glance: when keys in doubt can try again to prove themselves; zero if there are none
 }
 
 // Unkept is what a module is known not to keep as it was given, so that keys differ there from their twins elsewhere.

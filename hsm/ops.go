@@ -92,6 +92,7 @@ type (
 		Generation uint64
 		Effort     Effort
 		More       bool
+		Due        time.Time
 	}
 	GenerateArgs struct {
 		Serial string

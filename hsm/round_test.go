@@ -91,3 +91,20 @@ func TestRoundOnLostDevice(t *testing.T) {
 		t.Error("the next search reports no error")
 	}
 }
+
+// A program renames a key and gives the label to its successor. No listing shows the label on both.
+func TestLabelIsTakenOver(t *testing.T) {
+	s := newStepper(t)
+	s.other.Relabel(oldID(5), "signing")
+	for range 2 { // the second time, the change is no longer recent
+		if _, err := s.token.Objects(t.Context(), 0, true); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(1100 * time.Millisecond)
+	}
+	s.other.Relabel(oldID(5), "retired")
+	s.other.Make([]byte("new"), "signing", 1)
+	if o := s.look(hsm.LookFound); !hasLabel(o, "retired") || len(o.Keys) != roundKeys+1 {
+		t.Errorf("keys: %+v", o.Keys)
+	}
+}

@@ -245,7 +245,7 @@ const (
 	LookNames              // and the names of keys, and in turn a few objects whole
 	LookAll                // and the names of all that is stored with keys
 
-	// LookMore only continues after More, for callers that learn of new objects by Config.Written.
+	// LookMore only continues after More. It does not search for new objects unless it finds a change.
 	LookMore
 )
 
@@ -271,7 +271,7 @@ func (t *Token) LookWithin(ctx context.Context, generation uint64, depth Depth, 
 	if g.Generation != generation {
 		o, err = once[Objects](ctx, t.module, OpGlanced, TokenArgs{t.Serial}, listDeadline)
 	}
-	o.Effort, o.More = g.Effort, g.More
+	o.Effort, o.More, o.Due = g.Effort, g.More, g.Due
 	return o, err
 }
 

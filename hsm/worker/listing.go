@@ -15,6 +15,7 @@ type listing struct {
 	generation uint64
 	objects    map[pkcs11.ObjectHandle]object
 	round      round
+	stale      bool      // objects changed after the reply was made
 	due        time.Time // when keys are to prove themselves that did not yet; zero: never
 	reply      hsm.Objects
 }
@@ -58,7 +59,7 @@ func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 	reply.Effort, err = spent(func() error {
 		return w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 			err := w.listWithin(t, s, depth, a.Limit)
-			reply.Generation, reply.More = t.cache.reply.Generation, len(t.cache.round.queue) > 0
+			reply.Generation, reply.More, reply.Due = t.cache.reply.Generation, len(t.cache.round.queue) > 0, t.cache.due
 			return err
 		})
 	})
@@ -118,7 +119,7 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		if u.continueRound(limit); !u.changed {
 			return nil
 		}
-		c.due = u.now // if the search fails, the next listing concludes
+		u.readRelated() // now, because the search may fail
 	}
 	handles, err := w.present(s, c.objects)
 	if err != nil {
@@ -136,7 +137,7 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		}
 		u.readRelated()
 	}
-	if u.changed || d == whole || c.generation == 0 || !c.due.IsZero() && u.now.After(c.due) {
+	if c.stale || d == whole || c.generation == 0 || !c.due.IsZero() && u.now.After(c.due) {
 		w.conclude(t, s)
 	}
 	return nil
@@ -153,6 +154,7 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
 	}
 	w.pair(s, c)
 	c.generation++
+	c.stale = false
 	c.reply = w.assemble(c.objects)
 	c.reply.Generation = w.epoch<<32 | c.generation // generations of different children differ
 }

@@ -35,22 +35,21 @@ func (r *round) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandl
 	}
 	if len(r.queue) == 0 {
 		r.checks = make(map[pkcs11.ObjectHandle]check, len(handles))
-		r.number++
 	}
+	r.number++
 	var others []pkcs11.ObjectHandle
 	for i, h := range handles {
 		o, ok := known[h]
 		c := checkAt(r.number+i, o, d)
 		switch {
-		case !ok || c == readNothing:
+		case !ok || c == readNothing || r.checks[h] != readNothing:
 			continue
-		case r.checks[h] != readNothing:
 		case o.isKey():
 			r.queue = append(r.queue, h)
 		default:
 			others = append(others, h)
 		}
-		r.checks[h] = max(r.checks[h], c)
+		r.checks[h] = c
 	}
 	r.queue = append(r.queue, others...)
 }

@@ -16,6 +16,9 @@ const part = 256
 // hurry divides the time for a round when there is already a change to report.
 const hurry = 10
 
+// mostNamesakes is how many objects may share a label that still names a key. Some programs give one label to all keys.
+const mostNamesakes = 16
+
 // The attributes that readNames compares.
 var (
 	namesOfKeys   = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_EXTRACTABLE}
@@ -31,11 +34,14 @@ type update struct {
 	first bool // the listing is new
 
 	changed      bool
-	ids, publics map[string]bool // of the objects that changed, before and after
+	ids, publics map[string]bool              // of the objects that changed, before and after
+	labels       map[string]bool              // that they have now
+	compared     map[pkcs11.ObjectHandle]bool // by readRelated
 }
 
 func newUpdate(w *worker, s pkcs11.SessionHandle, c *listing) *update {
-	u := &update{w: w, s: s, c: c, now: time.Now(), first: c.generation == 0, ids: map[string]bool{}, publics: map[string]bool{}}
+	u := &update{w: w, s: s, c: c, now: time.Now(), first: c.generation == 0,
+		ids: map[string]bool{}, publics: map[string]bool{}, labels: map[string]bool{}, compared: map[pkcs11.ObjectHandle]bool{}}
 	if u.first {
 		c.objects = map[pkcs11.ObjectHandle]object{}
 	}
@@ -101,20 +107,41 @@ func (u *update) continueRound(limit time.Duration) {
 	}
 }
 
-// readRelated compares the objects that share an ID or a public key with one that changed, now and until settling is over.
-// Programs change a key, its public key and its certificate one after the other, and a round may reach them much later.
+// readRelated compares the objects that may have changed together with those that did. A round may reach them much later.
 func (u *update) readRelated() {
-	if !u.changed || u.first {
-		return
+	for u.changed && !u.first {
+		related := slices.DeleteFunc(u.related(), func(h pkcs11.ObjectHandle) bool { return u.compared[h] })
+		if len(related) == 0 {
+			return
+		}
+		u.each(related, func(h pkcs11.ObjectHandle) {
+			if o := u.c.objects[h]; o.again.IsZero() { // the program may not have reached it yet
+				o.again = u.now.Add(settling)
+				u.c.objects[h] = o
+			}
+			u.compared[h] = true
+			u.read(h, readNames)
+		})
 	}
-	var related []pkcs11.ObjectHandle
+}
+
+// related returns the objects with the ID or public key of one that changed, and those whose label it may have taken over.
+func (u *update) related() (list []pkcs11.ObjectHandle) {
+	namesakes := map[string][]pkcs11.ObjectHandle{}
 	for h, o := range u.c.objects {
-		if o.again.IsZero() && (u.ids[string(o.values[pkcs11.CKA_ID])] || u.publics[string(o.public)]) {
-			o.again = u.now.Add(settling)
-			u.c.objects[h], related = o, append(related, h)
+		switch {
+		case u.ids[string(o.values[pkcs11.CKA_ID])] || u.publics[string(o.public)]:
+			list = append(list, h)
+		case u.labels[string(o.values[pkcs11.CKA_LABEL])]:
+			namesakes[label(o)] = append(namesakes[label(o)], h)
 		}
 	}
-	u.each(related, func(h pkcs11.ObjectHandle) { u.read(h, readNames) })
+	for _, some := range namesakes {
+		if len(some) <= mostNamesakes {
+			list = append(list, some...)
+		}
+	}
+	return list
 }
 
 // each calls f for each handle, with the lock for reading.
@@ -146,6 +173,7 @@ func (u *update) read(h pkcs11.ObjectHandle, c check) {
 	if !known || !o.equal(was) {
 		u.note(was)
 		u.note(o)
+		u.labels[label(o)] = label(o) != ""
 	}
 	u.c.objects[h] = o
 }
@@ -159,7 +187,7 @@ func (u *update) drop(h pkcs11.ObjectHandle) {
 
 // note records that an object changed.
 func (u *update) note(o object) {
-	u.changed = true
+	u.changed, u.c.stale = true, true
 	if id := o.values[pkcs11.CKA_ID]; len(id) > 0 {
 		u.ids[string(id)] = true
 	}

@@ -140,6 +140,7 @@ func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Dep
 		o.again, err = k.publish(ctx, label, s, token)
 		s.settled = err == nil && o.again.IsZero()
 	}
+	o.again = retry.Soonest(o.again, objects.Due)
 	return o, err
 }
 

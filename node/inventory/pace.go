@@ -56,10 +56,11 @@ type outcome struct {
 
 // A pace decides when one slot is looked at.
 type pace struct {
-	last    outcome
-	changed time.Time // when a look last found something
-	due     time.Time // of the next round
-	rested  time.Time // from when writes cause a look again
+	last     outcome
+	changed  time.Time // when a look last found something
+	searched time.Time // when a look last searched
+	due      time.Time // of the next round
+	rested   time.Time // from when writes cause a look again
 
 	spent  time.Duration // by the current round
 	round  time.Duration // the usual cost of a round
@@ -69,13 +70,15 @@ type pace struct {
 // record notes a look that has just ended. others are the costs of a round in the other open slots.
 func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.Duration) {
 	inRound := depth != hsm.LookFound || p.last.more
-	if depth == hsm.LookMore && !o.changed { // which decides no doubt
+	if depth == hsm.LookMore && !o.changed { // no search: it decides no doubt, and must not delay the next new key
 		o.again = p.last.again
+	} else {
+		debt := max(p.rested.Sub(now), -period(lookBurst, lookWritten)) + period(o.cost, lookWritten)
+		p.searched, p.rested = now, now.Add(min(debt, lookSoon))
 	}
 	p.last = o
-	if depth != hsm.LookMore || o.changed { // comparing names must not delay the next new key
-		debt := max(p.rested.Sub(now), -period(lookBurst, lookWritten)) + period(o.cost, lookWritten)
-		p.rested = now.Add(min(debt, lookSoon))
+	if depth == hsm.LookNames || depth == hsm.LookAll { // a round begins, perhaps before the last one has ended
+		p.spent = 0
 	}
 	if o.changed {
 		p.changed = now
@@ -92,7 +95,6 @@ func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.D
 }
 
 func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duration) {
-	p.spent = 0
 	if now.Before(p.changed.Add(lookBusy)) {
 		p.due = now.Add(bounded(period(cost, lookChanged)))
 		return
@@ -103,7 +105,7 @@ func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duratio
 
 // fail notes a look that failed.
 func (p *pace) fail(now time.Time) {
-	p.last, p.spent = outcome{}, 0
+	p.last, p.searched = outcome{}, now
 	p.due, p.rested = now.Add(lookFailed), now.Add(lookFloor)
 }
 
@@ -111,17 +113,14 @@ func (p *pace) fail(now time.Time) {
 // and slots is how many are open.
 func (p *pace) next(now time.Time, watched bool, slots int) (time.Time, hsm.Depth) {
 	search := p.last.again
-	switch {
-	case p.last.more && watched && (search.IsZero() || now.Before(search)):
-		return p.rested, hsm.LookMore
-	case p.last.more:
-		return p.rested, hsm.LookFound
-	}
 	if !watched {
 		alone := period(p.search, lookFound)
-		search = retry.Soonest(search, now.Add(max(lookFloor, alone, min(alone*time.Duration(slots), lookSoon))))
+		search = retry.Soonest(search, p.searched.Add(max(lookFloor, alone, min(alone*time.Duration(slots), lookSoon))))
 	}
-	if !search.IsZero() && search.Before(p.due) {
+	switch {
+	case p.last.more && (search.IsZero() || now.Before(search)):
+		return p.rested, hsm.LookMore
+	case p.last.more, !search.IsZero() && search.Before(p.due):
 		return search, hsm.LookFound
 	}
 	return p.due, hsm.LookNames

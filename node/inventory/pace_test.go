@@ -80,10 +80,10 @@ func TestPaceWhileIdle(t *testing.T) {
 			var at time.Time
 			at, depth = p.next(now, watched, 1)
 			pause := max(0, at.Sub(now))
-			if o.more && (pause > 0 || (depth == hsm.LookMore) != watched) {
+			if o.more && (pause > 0 || watched && depth != hsm.LookMore) {
 				t.Fatalf("watched %v: a round continues after %v with depth %d", watched, pause, depth)
 			}
-			now, longest = now.Add(pause), max(longest, pause)
+			now, longest = now.Add(pause), max(longest, now.Add(pause).Sub(p.searched))
 		}
 		most := lookShare
 		if !watched {
@@ -98,7 +98,7 @@ func TestPaceWhileIdle(t *testing.T) {
 // A few writes are each followed by a look at once. Only writes that continue have to wait, and never longer than lookSoon.
 func TestPaceWhileWritten(t *testing.T) {
 	var p pace
-	now, o := time.Unix(1e9, 0), outcome{cost: 500 * time.Millisecond, changed: true}
+	now, o := time.Unix(1e9, 0), outcome{cost: 500 * time.Millisecond, changed: true, more: true}
 	for i := range 50 {
 		now = now.Add(o.cost)
 		p.record(now, hsm.LookAll, o, nil)
@@ -107,6 +107,9 @@ func TestPaceWhileWritten(t *testing.T) {
 			t.Fatalf("a pause of %v after look %d", rest, i)
 		}
 		now = now.Add(rest)
+	}
+	if p.record(now, hsm.LookMore, outcome{cost: lookLimit}, nil); p.due.Sub(now) > 15*time.Second {
+		t.Errorf("after the writes, the next round is in %v", p.due.Sub(now))
 	}
 }
 

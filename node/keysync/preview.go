@@ -163,7 +163,8 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (ac
 	}
 	action = ActionImport
 	for _, have := range o.Keys {
-		if identity.IsOwn(have.ID) {
+		sameID, sameLabel := len(id) > 0 && bytes.Equal(have.ID, id), label != "" && cmp.Or(have.Label, have.Alias) == label
+		if identity.IsOwn(have.ID) || !sameID && !sameLabel && !bytes.Equal(have.Public, k.Public) { // spares thousands of fingerprints
 			continue
 		}
 		there := keyforms.Fingerprint(have)
@@ -174,9 +175,9 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (ac
 			continue
 		}
 		switch {
-		case len(id) > 0 && bytes.Equal(have.ID, id):
+		case sameID:
 			action, why = ActionConflict, fmt.Sprintf("another key with the ID %s is on the token: %s", k.ID, have.Name())
-		case label != "" && cmp.Or(have.Label, have.Alias) == label:
+		case sameLabel:
 			action, why = ActionConflict, fmt.Sprintf("another key with the label %q is on the token (ID %x)", keyforms.Label(k), have.ID)
 		}
 	}
