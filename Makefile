@@ -73,7 +73,7 @@ load: deps-demo ## crowds and attackers at one node for LOADTIME (default 30s), 
 bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 10 minutes plus LOADTIME (10m)
 	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md -fullload $(or $(LOADTIME),10m)
 
-bench-sizes: deps-demo ## detection, import and synchronization with 100 to 5,000 objects on a token: to bench/RESULTS.md, in 10 minutes
+bench-sizes: deps-demo ## detection, import and synchronization with 100 to 15,000 objects on a token: to bench/RESULTS.md, in 15 minutes
 	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
 
 bench: bench-cluster bench-sizes ## both, and export, import, backups and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
