@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -262,7 +263,11 @@ func (f *frame) surround(v *situation.Situation, p page, here string) {
 		f.Nodes = append(f.Nodes, nodeLink{name, v.State.Nodes[name].WebURL + there, v.HealthMark(name), name == v.Node})
 	}
 	if p.Name != "status" { // which lists all of them
-		f.Banner, f.More = banner(v.Problems(), here)
+		problems := v.Problems()
+		if shown, ok := p.Data.(coverageView); ok {
+			problems = slices.DeleteFunc(slices.Clone(problems), func(p situation.Problem) bool { return slices.Contains(shown.Alone, p) })
+		}
+		f.Banner, f.More = banner(problems, here)
 	}
 }
 

@@ -57,7 +57,12 @@ type KeyCoverage struct {
 	Certs   int           `json:"certificates"`
 	Differ  bool          `json:"certificates_differ,omitempty"` // not the same ones on all nodes that hold it
 	beside  cluster.Certs // on the first of them
+
+	obstacle string
 }
+
+// WhyStays says why the key cannot be copied, and what to do.
+func (k KeyCoverage) WhyStays() string { return ObstacleWords(k.obstacle) }
 
 // KeyName says which key it is.
 type KeyName struct {
@@ -221,7 +226,8 @@ func (c *comparison) fill(k *KeyCoverage) {
 	k.Hidden = c.hidden()
 	k.Same = c.groups
 	k.Deletion = DeletionOf(c.state, c.slot.Label, k.Key.Fingerprint)
-	k.Stays = !k.Device && lasts(obstacleOf(k, c.held))
+	k.obstacle = obstacleOf(k, c.held)
+	k.Stays = !k.Device && lasts(k.obstacle)
 	if a, accepted := c.state.Acceptance(c.slot.Label, k.Key.Fingerprint); accepted {
 		k.Accepted = &a
 	}
