@@ -33,8 +33,8 @@ func detection(b *testing.B, t *table, keys int, certified bool) {
 		d.certify(b, keys)
 		objects += keys
 	}
-	time.Sleep(15 * time.Second)                                                             // a node looks more often for a while after a change
-	idle := 100 * d.idle(b, max(30*time.Second, time.Duration(objects)*10*time.Millisecond)) // long enough for a round of all names
+	time.Sleep(15*time.Second + time.Duration(objects)*4*time.Millisecond) // after a change a node looks more often, and reads what is new once more
+	idle := 100 * d.idle(b, time.Minute)
 	t.add(fmt.Sprintf("%d objects: idle single node with worker, part of one core", objects), fmt.Sprintf("%.1f %%", idle), "aim 2 %", fmt.Sprintf("%.2f", idle/2))
 	var created, changed []time.Duration
 	for i := range 40 {

@@ -11,7 +11,7 @@ import (
 
 // BenchmarkSizes measures detection, import and synchronization on tokens of 100, 1,000 and 5,000 objects, beside the bare PKCS#11 calls.
 func BenchmarkSizes(b *testing.B) {
-	t := newTable("Slots by size", "`make bench-sizes`: nodes in one process with a worker each, SoftHSM2, P-256 key pairs of two objects each. 15,000 objects are a full slot: 5,000 key pairs with a certificate each. Changes are 0.5 to 2.5 s apart. The floor is measured in the same run.")
+	t := newTable("Slots by size", "`make bench-sizes`: nodes in one process with a worker each, SoftHSM2, P-256 key pairs of two objects each. 15,000 objects are a full slot: 5,000 key pairs with a certificate each. Idle is one minute, which in a large slot may not include a round of all names; rounds are paced to 0.1 % on average. Changes are 0.5 to 2.5 s apart. The floor is measured in the same run.")
 	for _, size := range []struct {
 		objects int
 		rest    time.Duration

@@ -86,6 +86,12 @@ func (m *Module) reportWrites(ctx context.Context, w *fsnotify.Watcher, dir stri
 			if !ok {
 				return
 			}
+			if e.Name == dir && e.Has(fsnotify.Remove|fsnotify.Rename) {
+				m.cfg.Log.Warn("the folder of the module was moved or removed, so what other programs change is noticed later until the node is restarted", "folder", dir)
+				m.watched.Store(false)
+				m.cfg.Written("")
+				return
+			}
 			if e.Has(fsnotify.Create) && filepath.Dir(e.Name) == dir {
 				w.Add(e.Name) // a new token is a folder
 			}

@@ -1,11 +1,14 @@
 package hsm_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/miekg/pkcs11"
 )
 
@@ -53,4 +56,17 @@ func TestFilesAreWatched(t *testing.T) {
 	if o, err := tok.Look(t.Context(), 0, hsm.LookFound); err != nil || len(o.Keys) != 1 || len(o.Certificates) != 1 {
 		t.Errorf("a look finds %d keys and %d certificates: %v", len(o.Keys), len(o.Certificates), err)
 	}
+}
+
+// A folder that was replaced, as by a restore, reports nothing any more. The module must not count as watched then.
+func TestFolderIsMoved(t *testing.T) {
+	dir := t.TempDir()
+	config := hsmtest.SoftHSM(t, dir)
+	config.Written = func(string) {}
+	m := hsmtest.Start(t, config)
+	await.Until(t, time.Minute, "the files are watched", m.Watched)
+	if err := os.Rename(filepath.Join(dir, "tokens"), filepath.Join(dir, "old")); err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, time.Minute, "the files are no longer watched", func() bool { return !m.Watched() })
 }

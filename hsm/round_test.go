@@ -108,3 +108,13 @@ func TestLabelIsTakenOver(t *testing.T) {
 		t.Errorf("keys: %+v", o.Keys)
 	}
 }
+
+// On a small token, the look after a write also finds a change that leaves all names as they were.
+func TestUsageIsNoticedAfterWrite(t *testing.T) {
+	s := newStepper(t)
+	s.other.AllowDerive(oldID(3))
+	o, err := s.token.LookWithin(t.Context(), 0, hsm.LookAll, time.Minute)
+	if err != nil || !slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Usage&hsm.UseDerive != 0 }) {
+		t.Errorf("no key may derive: %v", err)
+	}
+}

@@ -270,6 +270,7 @@ func (n *Node) moduleChanged(name string, e hsm.Event) {
 	n.mu.Unlock()
 	if m != nil {
 		m.Slots.ModuleChanged(name, e)
+		m.Keys.Written(name, e.Serial) // a new child has no listing yet, and a failure is reported sooner
 	}
 }
 

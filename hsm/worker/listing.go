@@ -130,7 +130,11 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		c.round = round{}
 		u.readAll(handles)
 	} else {
-		c.round.plan(handles, c.objects, d)
+		planned := d
+		if d == allNames && limit > 0 && len(handles) <= fewObjects {
+			planned = whole
+		}
+		c.round.plan(handles, c.objects, planned)
 		u.readRecent(handles)
 		if d != onlyNew || limit > 0 {
 			u.continueRound(limit)

@@ -10,6 +10,9 @@ const wholeEach = 64
 // that changed are compared at once, so only a new name of a certificate alone is noticed later.
 const besideEach = 4
 
+// fewObjects is how many objects are all read whole after a write to the token. In SoftHSM that takes 40 ms.
+const fewObjects = 256
+
 // A check is how much of an object is read.
 type check int
 
@@ -30,7 +33,7 @@ type round struct {
 // plan adds the objects that a depth compares, keys first. Those that are already waiting keep their place, so that each
 // is reached however often a round is planned.
 func (r *round) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandle]object, d depth) {
-	if d != names && d != allNames {
+	if d == onlyNew || d == onlyRound {
 		return
 	}
 	if len(r.queue) == 0 {
@@ -42,8 +45,9 @@ func (r *round) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandl
 		o, ok := known[h]
 		c := checkAt(r.number+i, o, d)
 		switch {
-		case !ok || c == readNothing || r.checks[h] != readNothing:
+		case !ok || c == readNothing || r.checks[h] != readNothing && d != whole:
 			continue
+		case r.checks[h] != readNothing:
 		case o.isKey():
 			r.queue = append(r.queue, h)
 		default:
@@ -57,7 +61,7 @@ func (r *round) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandl
 // checkAt returns what is read of an object in a turn.
 func checkAt(turn int, o object, d depth) check {
 	switch {
-	case turn%wholeEach == 0:
+	case turn%wholeEach == 0 || d == whole:
 		return readWhole
 	case o.isKey() || d == allNames || turn%besideEach == 0:
 		return readNames

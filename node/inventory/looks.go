@@ -20,21 +20,31 @@ func signal(c chan struct{}) {
 	}
 }
 
+// terms decide what a look reports. When they change, the slot is looked at again, even if its token is the same.
+type terms struct {
+	protocol int
+	policy   uint64 // version of the slot's synchronization policy
+}
+
 // Watch has each open slot of this node followed separately, so that a slow module keeps no other waiting.
 func (k *Keys) Watch(ctx context.Context) {
 	var followers sync.WaitGroup
 	defer followers.Wait()
+	known := map[string]terms{}
 	for nudged := false; ; {
+		state := k.h.State()
 		for _, label := range k.slots.Active() {
 			k.mu.Lock()
 			s := k.scan(label)
 			begin := !s.followed
 			s.followed = true
 			k.mu.Unlock()
+			before := known[label]
+			known[label] = terms{state.Protocol(), state.Slots[label].Sync.Version}
 			switch {
 			case begin:
 				followers.Go(func() { k.follow(ctx, label, s) })
-			case nudged:
+			case nudged, known[label] != before:
 				signal(s.wake)
 			}
 		}
@@ -67,10 +77,11 @@ func (k *Keys) Written(module, serial string) {
 func (k *Keys) follow(ctx context.Context, label string, s *scan) {
 	var p pace
 	logged := ""
-	for depth := hsm.LookNames; ctx.Err() == nil && slices.Contains(k.slots.Active(), label); depth = k.await(ctx, label, s, &p) {
+	for depth := hsm.LookNames; ctx.Err() == nil && slices.Contains(k.slots.Active(), label); depth = k.await(ctx, s, &p) {
 		o, err := k.look(ctx, label, s, depth, lookLimit)
 		if err == nil {
 			logged = ""
+			p.watched, o.overtaken = k.watched(label), len(s.written) > 0
 			p.record(time.Now(), depth, o, k.exchangeCosts(s, p.round))
 			continue
 		}
@@ -84,6 +95,12 @@ func (k *Keys) follow(ctx context.Context, label string, s *scan) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s.followed, s.unlisted = false, 0
+}
+
+// watched reports whether the module of a slot reports what other programs write.
+func (k *Keys) watched(label string) bool {
+	mod, err := k.slots.Module(label)
+	return err == nil && mod.Watched()
 }
 
 // exchangeCosts stores what a round costs in one slot, and returns what it costs in the other open ones.
@@ -100,9 +117,8 @@ func (k *Keys) exchangeCosts(s *scan, cost time.Duration) (others []time.Duratio
 }
 
 // await waits for the next look at a slot, and returns its depth.
-func (k *Keys) await(ctx context.Context, label string, s *scan, p *pace) hsm.Depth {
-	mod, err := k.slots.Module(label)
-	at, depth := p.next(time.Now(), err == nil && mod.Watched(), len(k.slots.Active()))
+func (k *Keys) await(ctx context.Context, s *scan, p *pace) hsm.Depth {
+	at, depth := p.next(time.Now(), len(k.slots.Active()))
 	due, rested := time.After(time.Until(at)), time.After(time.Until(p.rested))
 	var written chan struct{} // nil until rested
 	for {

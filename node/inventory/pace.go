@@ -15,7 +15,7 @@ const (
 	lookFloor = 250 * time.Millisecond
 	// lookSoon is the longest pause after which a new key is still known within a second.
 	lookSoon = 750 * time.Millisecond
-	// lookMost is the longest pause between rounds, so that no slot is forgotten.
+	// lookMost limits the pause between rounds, so that no slot is forgotten.
 	lookMost = 10 * time.Minute
 	// lookLimit is how long one look compares names. A new key waits that long at most for a round.
 	lookLimit = 100 * time.Millisecond
@@ -26,9 +26,11 @@ const (
 	// lookChanged is the part for the rounds of a slot during lookBusy after a change, when more are likely.
 	lookChanged = 1.0 / 20
 	lookBusy    = 10 * time.Second
-	// lookWritten is the part for looks while writes continue, after they have taken lookBurst without a pause.
-	lookWritten = 1.0 / 2
-	lookBurst   = 3 * time.Second
+	// lookWritten is the part for looks while writes continue, after lookBurst looks in a row were overtaken by writes.
+	lookWritten = 1.0 / 4
+	lookBurst   = 3
+	// lookWatched multiplies the pause between idle rounds if files are watched. They only cover writes that the kernel does not report.
+	lookWatched = 8
 	// lookDevice divides the time spent waiting for a module: a network HSM costs this machine nothing, but has other work.
 	lookDevice = 10
 	// lookBeside is what a look costs besides the module's work: messages between daemon and worker, and the comparison with
@@ -48,19 +50,22 @@ func period(cost time.Duration, part float64) time.Duration {
 
 // An outcome is what a look means for the next one.
 type outcome struct {
-	cost    time.Duration
-	changed bool
-	more    bool      // the round is not finished
-	again   time.Time // when a doubt can be decided; zero if there is none
+	cost      time.Duration
+	changed   bool
+	overtaken bool      // the token was written to again before the look ended
+	more      bool      // the round is not finished
+	again     time.Time // when a doubt can be decided; zero if there is none
 }
 
 // A pace decides when one slot is looked at.
 type pace struct {
-	last     outcome
-	changed  time.Time // when a look last found something
-	searched time.Time // when a look last searched
-	due      time.Time // of the next round
-	rested   time.Time // from when writes cause a look again
+	watched   bool // the module reports writes
+	last      outcome
+	overtaken int       // searches in a row
+	changed   time.Time // when a look last found something, or followed a write
+	searched  time.Time // when a look last searched
+	due       time.Time // of the next round
+	rested    time.Time // from when writes cause a look again
 
 	spent  time.Duration // by the current round
 	round  time.Duration // the usual cost of a round
@@ -73,14 +78,13 @@ func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.D
 	if depth == hsm.LookMore && !o.changed { // no search: it decides no doubt, and must not delay the next new key
 		o.again = p.last.again
 	} else {
-		debt := max(p.rested.Sub(now), -period(lookBurst, lookWritten)) + period(o.cost, lookWritten)
-		p.searched, p.rested = now, now.Add(min(debt, lookSoon))
+		p.endSearch(now, o)
 	}
 	p.last = o
 	if depth == hsm.LookNames || depth == hsm.LookAll { // a round begins, perhaps before the last one has ended
 		p.spent = 0
 	}
-	if o.changed {
+	if o.changed || depth == hsm.LookAll { // a write may not be finished yet
 		p.changed = now
 		p.due = retry.Soonest(p.due, now.Add(bounded(period(p.round, lookChanged))))
 	}
@@ -94,26 +98,39 @@ func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.D
 	}
 }
 
+func (p *pace) endSearch(now time.Time, o outcome) {
+	p.searched, p.rested = now, now
+	if p.overtaken++; !o.overtaken {
+		p.overtaken = 0
+	}
+	if p.overtaken >= lookBurst {
+		p.rested = now.Add(min(period(o.cost, lookWritten), lookSoon))
+	}
+}
+
 func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duration) {
 	if now.Before(p.changed.Add(lookBusy)) {
 		p.due = now.Add(bounded(period(cost, lookChanged)))
 		return
 	}
 	p.round = usual(p.round, cost)
-	p.due = now.Add(pauseFor(p.round, append(others, p.round)))
+	pause := pauseFor(p.round, append(others, p.round))
+	if p.watched {
+		pause *= lookWatched
+	}
+	p.due = now.Add(pause)
 }
 
 // fail notes a look that failed.
 func (p *pace) fail(now time.Time) {
 	p.last, p.searched = outcome{}, now
-	p.due, p.rested = now.Add(lookFailed), now.Add(lookFloor)
+	p.due, p.rested = now.Add(lookFailed), now.Add(lookFailed)
 }
 
-// next returns when the next look is due if nothing is written, and its depth. watched is whether the module reports writes,
-// and slots is how many are open.
-func (p *pace) next(now time.Time, watched bool, slots int) (time.Time, hsm.Depth) {
+// next returns when the next look is due if nothing is written, and its depth. slots is how many are open.
+func (p *pace) next(now time.Time, slots int) (time.Time, hsm.Depth) {
 	search := p.last.again
-	if !watched {
+	if !p.watched {
 		alone := period(p.search, lookFound)
 		search = retry.Soonest(search, p.searched.Add(max(lookFloor, alone, min(alone*time.Duration(slots), lookSoon))))
 	}

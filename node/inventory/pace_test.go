@@ -62,7 +62,7 @@ func TestLookCost(t *testing.T) {
 func TestPaceWhileIdle(t *testing.T) {
 	const search, looksInRound = 4 * time.Millisecond, 5
 	for _, watched := range []bool{true, false} {
-		var p pace
+		p := pace{watched: watched}
 		var spent, longest time.Duration
 		start := time.Unix(1e9, 0)
 		now, depth, left, rounds := start, hsm.LookNames, 0, 0
@@ -78,7 +78,7 @@ func TestPaceWhileIdle(t *testing.T) {
 			now, spent = now.Add(o.cost), spent+o.cost
 			p.record(now, depth, o, nil)
 			var at time.Time
-			at, depth = p.next(now, watched, 1)
+			at, depth = p.next(now, 1)
 			pause := max(0, at.Sub(now))
 			if o.more && (pause > 0 || watched && depth != hsm.LookMore) {
 				t.Fatalf("watched %v: a round continues after %v with depth %d", watched, pause, depth)
@@ -89,7 +89,7 @@ func TestPaceWhileIdle(t *testing.T) {
 		if !watched {
 			most += lookFound
 		}
-		if share := spent.Seconds() / now.Sub(start).Seconds(); share > most || rounds < 400 || !watched && longest > lookSoon {
+		if share := spent.Seconds() / now.Sub(start).Seconds(); share > most || rounds < 400/lookWatched || !watched && longest > lookSoon {
 			t.Errorf("watched %v: %.2f %% of a core, %d rounds, pauses up to %v", watched, 100*share, rounds, longest)
 		}
 	}
@@ -98,12 +98,12 @@ func TestPaceWhileIdle(t *testing.T) {
 // A few writes are each followed by a look at once. Only writes that continue have to wait, and never longer than lookSoon.
 func TestPaceWhileWritten(t *testing.T) {
 	var p pace
-	now, o := time.Unix(1e9, 0), outcome{cost: 500 * time.Millisecond, changed: true, more: true}
+	now, o := time.Unix(1e9, 0), outcome{cost: 500 * time.Millisecond, changed: true, more: true, overtaken: true}
 	for i := range 50 {
 		now = now.Add(o.cost)
 		p.record(now, hsm.LookAll, o, nil)
 		rest := max(0, p.rested.Sub(now))
-		if i < 5 && rest > 0 || i > 20 && rest < o.cost || rest > lookSoon {
+		if i < 2 && rest > 0 || i > 2 && rest < o.cost || rest > lookSoon {
 			t.Fatalf("a pause of %v after look %d", rest, i)
 		}
 		now = now.Add(rest)
@@ -116,12 +116,12 @@ func TestPaceWhileWritten(t *testing.T) {
 // A key that seems deleted is searched for again in time, during a round and after it.
 func TestPaceKeepsDoubts(t *testing.T) {
 	for _, more := range []bool{true, false} {
-		var p pace
+		p := pace{watched: true}
 		now := time.Unix(1e9, 0)
 		p.record(now, hsm.LookAll, outcome{cost: lookLimit, changed: true, more: true, again: now.Add(goneAfter)}, nil)
 		now = now.Add(lookLimit)
 		p.record(now, hsm.LookMore, outcome{cost: lookLimit, more: more}, nil)
-		if at, depth := p.next(now, true, 1); at.After(now) || depth != hsm.LookFound {
+		if at, depth := p.next(now, 1); at.After(now) || depth != hsm.LookFound {
 			t.Errorf("more %v: the next look is in %v with depth %d", more, at.Sub(now), depth)
 		}
 	}

@@ -111,13 +111,24 @@ func (s *opener) Restate(ctx context.Context) {
 	}
 }
 
-// attest looks once a minute whether the statement of an open slot's receiver keys holds, and renews it. So it
+// attestPause is how often attest lists a token: every minute, and less often if it has many keys and nothing is wrong. Changes that
+// matter do not wait for it: see LostReceiver, Reattest and Restate. The caller holds s.mu.
+func (s *opener) attestPause(t *seat) time.Duration {
+	const keysPerMinute = 100
+	if t.reason != "" {
+		return time.Minute
+	}
+	keys := len(s.h.State().Keys[t.rec.Slot][s.h.Name()].Keys)
+	return time.Duration(1+keys/keysPerMinute) * time.Minute
+}
+
+// attest checks regularly whether the statement of an open slot's receiver keys holds, and renews it. So it
 // is renewed also in a slot that stays open for a year, and made once the admin token is back. The caller holds
 // t.changing.
 func (s *opener) attest(ctx context.Context, t *seat) {
 	now := s.h.Now()
 	s.mu.Lock()
-	rec, due := t.rec, s.around.Identity.Open() && t.state == cluster.Active && now.Sub(t.attested).Abs() >= time.Minute
+	rec, due := t.rec, s.around.Identity.Open() && t.state == cluster.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
 	if due {
 		t.attested = now
 	}
