@@ -65,7 +65,7 @@ func TestAcceptKeys(t *testing.T) {
 	alice.follow(alice.post(path+"/accept", "reason", "made for node1")).wants(t, http.StatusOK, "Accepted: this key stays on node1", "alice", "made for node1", "Report missing copies again")
 	alice.post(path+"/accept", "reason", "again").wants(t, http.StatusUnprocessableEntity, "already accepted")
 
-	alice.get("/coverage").wants(t, http.StatusOK, "Keys that cannot be copied", "stays-2", "<td>Not extractable: it was created", "Accept selected keys")
+	alice.get("/coverage").wants(t, http.StatusOK, "Keys that cannot be copied", "stays-2", "node1 Not extractable: it was created", "Accept selected keys")
 	alice.post("/coverage/accept", "reason", "x").wants(t, http.StatusUnprocessableEntity, "Select at least one key")
 	alice.post("/coverage/accept", "reason", "", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusUnprocessableEntity, "others can later see why the keys stay")
 	alice.post("/coverage/accept", "reason", "made for node1", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusSeeOther)
