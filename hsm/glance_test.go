@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -56,14 +57,14 @@ func TestGlanceWhileOthersWrite(t *testing.T) {
 		}
 	})
 	for !written.Load() {
-		o, err := tok.Glance(t.Context(), 0)
+		o, err := tok.LookWithin(t.Context(), 0, hsm.LookAll, time.Minute) // as after a write
 		if err != nil {
 			t.Error(err)
 			break
 		}
 		for _, k := range o.Keys {
-			if len(k.Public) == 0 {
-				t.Errorf("key %s has lost its public key", k.Name())
+			if len(k.Public) == 0 || !k.PublicObject || !k.Extractable || k.Label == "" || k.Usage&hsm.UseSign == 0 {
+				t.Errorf("a key has lost attributes: %+v", k)
 			}
 		}
 		if len(o.Keys) != keys || o.Loose != 0 {
@@ -90,7 +91,7 @@ func TestMakeWhileWatched(t *testing.T) {
 	var made atomic.Bool
 	looks.Go(func() {
 		for !made.Load() {
-			if _, err := tok.Glance(t.Context(), 0); err != nil {
+			if _, err := tok.LookWithin(t.Context(), 0, hsm.LookAll, time.Minute); err != nil {
 				t.Error(err)
 				return
 			}
