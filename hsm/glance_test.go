@@ -1,6 +1,7 @@
 package hsm_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -126,4 +127,17 @@ func pkcs11Tool(t *testing.T, cfg hsm.Config, token string, args ...string) stri
 		t.Errorf("pkcs11-tool %v: %v\n%s", args, err, out)
 	}
 	return string(out)
+}
+
+// A generation from before a token was closed must not stand for another listing after it is opened again.
+func TestGenerationAfterLogin(t *testing.T) {
+	tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), "reopened")
+	before := objects(t, tok)
+	if err := errors.Join(tok.Logout(t.Context()), tok.Login(t.Context(), []byte(hsmtest.Code), false)); err != nil {
+		t.Fatal(err)
+	}
+	generate(t, tok, kinds[0], 1)
+	if o, err := tok.Glance(t.Context(), before.Generation); err != nil || len(o.Keys) != 1 {
+		t.Errorf("unchanged: %v, %d keys, %v", o.Unchanged, len(o.Keys), err)
+	}
 }

@@ -157,7 +157,7 @@ func (w *worker) conclude(t *openToken, s pkcs11.SessionHandle) {
 		}
 	}
 	w.pair(s, c)
-	c.generation++
+	c.generation = w.generations.Add(1)
 	c.stale = false
 	c.reply = w.assemble(c.objects)
 	c.reply.Generation = w.epoch<<32 | c.generation // generations of different children differ

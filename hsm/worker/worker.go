@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
@@ -27,6 +28,9 @@ type worker struct {
 	last     uint64
 
 	wrappings *wrappings
+
+	// generations numbers the listings of all tokens, so that a token that is opened again repeats no number.
+	generations atomic.Uint64
 }
 
 // An openToken is a token that somebody logged in to. Its one session is kept so that the login lasts.
