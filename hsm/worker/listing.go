@@ -30,7 +30,7 @@ type depth int
 const (
 	onlyNew   depth = iota // what was read before counts
 	names                  // names are compared with what is known, and a few objects are read whole in turn
-	allNames               // also of all that stands beside keys
+	allNames               // also those of all public keys, certificates and data objects
 	whole                  // everything is read again
 	onlyRound              // the round continues, and the token is searched only if that finds a change
 )

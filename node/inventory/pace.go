@@ -9,7 +9,7 @@ import (
 )
 
 // How often tokens are looked at. A new key should be known within a second, and an idle node should use less than 2 % of one core.
-// Every look searches for what has come and gone. A round compares the names of the known objects, in as many looks as it takes.
+// A search finds what has come and gone. A round compares the names of the known objects, in as many looks as it takes.
 const (
 	// lookFloor is the shortest pause between looks that nothing has caused.
 	lookFloor = 250 * time.Millisecond
@@ -29,7 +29,8 @@ const (
 	// lookWritten is the part for looks while writes continue, after lookBurst looks in a row were overtaken by writes.
 	lookWritten = 1.0 / 4
 	lookBurst   = 3
-	// lookWatched multiplies the pause between idle rounds if files are watched. They only cover writes that the kernel does not report.
+	// lookWatched multiplies the pause between idle rounds if files are watched. They cover writes that the kernel does not
+	// report, and usages and dates on large tokens.
 	lookWatched = 8
 	// lookDevice divides the time spent waiting for a module: a network HSM costs this machine nothing, but has other work.
 	lookDevice = 10

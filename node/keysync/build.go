@@ -187,7 +187,7 @@ func (y *Builder) exportKeys(ctx context.Context, h syncpkg.Header, receivers []
 	if err != nil {
 		return content, err
 	}
-	objects, err := token.Objects(ctx, 0, false) // read at most a minute ago
+	objects, err := token.Objects(ctx, 0, false) // usages and dates may be out of date: see docs/limits.md
 	if err != nil {
 		return content, err
 	}
