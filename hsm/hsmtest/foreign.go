@@ -134,6 +134,12 @@ func (f *Foreign) Relabel(id []byte, label string) {
 // SetID gives the objects with an ID another one.
 func (f *Foreign) SetID(id, to []byte) { f.t.Helper(); f.do(order{Do: "set ID", ID: id, NewID: to}) }
 
+// SetClassID is SetID for the objects of one class, as pkcs11-tool --set-id does it.
+func (f *Foreign) SetClassID(id, to []byte, class int) {
+	f.t.Helper()
+	f.do(order{Do: "set ID of class", ID: id, NewID: to, N: class})
+}
+
 // AllowDerive lets the objects with an ID be used for deriving, too.
 func (f *Foreign) AllowDerive(id []byte) { f.t.Helper(); f.do(order{Do: "allow derive", ID: id}) }
 
@@ -217,12 +223,10 @@ func (p *program) do(o order) error {
 	case "delete":
 		return p.each(o.ID, func(h pkcs11.ObjectHandle) error { return p.ctx.DestroyObject(p.session, h) })
 	case "delete class":
-		return p.each(o.ID, func(h pkcs11.ObjectHandle) error {
-			a, err := p.ctx.GetAttributeValue(p.session, h, []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_CLASS, nil)})
-			if err != nil || int(a[0].Value[0]) != o.N {
-				return err
-			}
-			return p.ctx.DestroyObject(p.session, h)
+		return p.eachOfClass(o.ID, o.N, func(h pkcs11.ObjectHandle) error { return p.ctx.DestroyObject(p.session, h) })
+	case "set ID of class":
+		return p.eachOfClass(o.ID, o.N, func(h pkcs11.ObjectHandle) error {
+			return p.ctx.SetAttributeValue(p.session, h, []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_ID, o.NewID)})
 		})
 	case "certify":
 		_, err := p.ctx.CreateObject(p.session, []*pkcs11.Attribute{
@@ -304,4 +308,14 @@ func (p *program) each(id []byte, f func(pkcs11.ObjectHandle) error) error {
 		}
 	}
 	return nil
+}
+
+func (p *program) eachOfClass(id []byte, class int, f func(pkcs11.ObjectHandle) error) error {
+	return p.each(id, func(h pkcs11.ObjectHandle) error {
+		a, err := p.ctx.GetAttributeValue(p.session, h, []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_CLASS, nil)})
+		if err != nil || int(a[0].Value[0]) != class {
+			return err
+		}
+		return f(h)
+	})
 }

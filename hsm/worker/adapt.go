@@ -64,12 +64,14 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Objec
 			return err
 		}
 	}
+	if err := w.moveOthers(s, view, own, a); err != nil {
+		return err
+	}
 	if err := w.setNames(s, view, h, a.Like.ID, a.Like.Label); err != nil {
 		return err
 	}
 	for _, old := range own {
-		replaced := slices.ContainsFunc(a.Replaced, func(der []byte) bool { return bytes.Equal(der, view[old].values[pkcs11.CKA_VALUE]) })
-		if o := view[old]; o.class != pkcs11.CKO_CERTIFICATE || !replaced {
+		if !view[old].isCertificateIn(a.Replaced) {
 			continue
 		}
 		if err := w.removeObject(s, view, old); err != nil {
@@ -77,6 +79,34 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Objec
 		}
 	}
 	return nil
+}
+
+func (o object) isCertificateIn(ders [][]byte) bool {
+	return o.class == pkcs11.CKO_CERTIFICATE && slices.ContainsFunc(ders, func(der []byte) bool { return bytes.Equal(der, o.values[pkcs11.CKA_VALUE]) })
+}
+
+// moveOthers gives the new ID of a key to those of its objects that the adaptation does not name. Programs change one object at a
+// time, and one that stayed under the old ID would no longer be recognized as the key's own.
+func (w *worker) moveOthers(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
+	named := slices.Clone(a.Replaced)
+	for _, c := range a.Like.Certificates {
+		named = append(named, c.DER)
+	}
+	for _, h := range own {
+		o := view[h]
+		if o.isCertificateIn(named) || o.class == pkcs11.CKO_PUBLIC_KEY && a.Like.PublicObject {
+			continue
+		}
+		err := w.setNames(s, view, h, a.Like.ID, string(o.values[pkcs11.CKA_LABEL]))
+		if err != nil && !readOnly(err) { // an object that cannot be changed does not keep the key from following
+			return err
+		}
+	}
+	return nil
+}
+
+func readOnly(err error) bool {
+	return err == pkcs11.Error(pkcs11.CKR_ATTRIBUTE_READ_ONLY) || err == pkcs11.Error(pkcs11.CKR_ACTION_PROHIBITED)
 }
 
 // adaptCertificate gives a certificate its names, or puts it on the token. An authority's certificate is stored once, whatever it is
