@@ -14,6 +14,7 @@ const (
 	OpObjects   = "objects"    // ObjectsArgs -> Objects
 	OpGlance    = "glance"     // GlanceArgs -> GlanceReply: whether Objects would list something else
 	OpGlanced   = "glanced"    // TokenArgs -> Objects: what the last glance found
+	OpReread    = "reread"     // RereadArgs -> Objects
 	OpPublic    = "public"     // PublicArgs -> PublicObjects: what the token shows without its code
 	OpGenerate  = "generate"   // GenerateArgs -> Key
 	OpDestroy   = "destroy"    // RefArgs -> Empty
@@ -82,6 +83,10 @@ type (
 		Serial     string
 		Generation uint64 // what the caller has; 0 for nothing
 		Fresh      bool   // read every attribute again, do not rely on what was read before
+	}
+	RereadArgs struct {
+		Serial string
+		Keys   []Ref
 	}
 	GlanceArgs struct {
 		Serial string

@@ -236,6 +236,11 @@ func (t *Token) Objects(ctx context.Context, generation uint64, fresh bool) (Obj
 	return once[Objects](ctx, t.module, OpObjects, ObjectsArgs{t.Serial, generation, fresh}, listDeadline)
 }
 
+// Reread is Objects with every attribute of some keys read again, and of their public key objects and certificates.
+func (t *Token) Reread(ctx context.Context, keys []Ref) (Objects, error) {
+	return once[Objects](ctx, t.module, OpReread, RereadArgs{t.Serial, keys}, listDeadline)
+}
+
 // Depth is how much of a token a look reads. Whatever is new is read whole.
 type Depth int
 

@@ -127,7 +127,7 @@ var likeOthers = map[string]string{
 	"token: touch":      "it leaves nothing",
 	"token: self-test":  "it leaves nothing",
 	// These write nothing that lasts.
-	"token: open": "", "token: info": "", "token: login": "", "token: logout": "", "token: objects": "", "token: glance": "", "token: glanced": "", "token: public": "", "token: sign": "",
+	"token: open": "", "token: info": "", "token: login": "", "token: logout": "", "token: objects": "", "token: glance": "", "token: glanced": "", "token: reread": "", "token: public": "", "token: sign": "",
 	"token: agree": "", "token: export": "", "token: address": "", "token: wrap": "", "token: end": "",
 }
 

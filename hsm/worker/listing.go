@@ -51,6 +51,16 @@ func (w *worker) objects(a hsm.ObjectsArgs) (hsm.Objects, error) {
 	return reply, err
 }
 
+func (w *worker) reread(a hsm.RereadArgs) (reply hsm.Objects, err error) {
+	err = w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+		newUpdate(w, s, &t.cache).readKeys(a.Keys)
+		err := w.list(t, s, onlyNew)
+		reply = t.cache.reply
+		return err
+	})
+	return reply, err
+}
+
 func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 	depth, known := map[hsm.Depth]depth{hsm.LookFound: onlyNew, hsm.LookNames: names, hsm.LookAll: allNames, hsm.LookMore: onlyRound}[a.Depth]
 	if !known {

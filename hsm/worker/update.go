@@ -74,6 +74,23 @@ func (u *update) readAll(handles []pkcs11.ObjectHandle) {
 	}
 }
 
+// readKeys reads some known keys whole, and the objects with their public keys.
+func (u *update) readKeys(keys []hsm.Ref) {
+	wanted, publics := map[hsm.Ref]bool{}, map[string]bool{}
+	for _, ref := range keys {
+		public := u.c.objects[pkcs11.ObjectHandle(ref.Handle)].public
+		wanted[ref], publics[string(public)] = true, len(public) > 0
+	}
+	var handles []pkcs11.ObjectHandle
+	for h, o := range u.c.objects {
+		if wanted[u.w.ref(h)] || publics[string(o.public)] {
+			handles = append(handles, h)
+		}
+	}
+	u.each(handles, func(h pkcs11.ObjectHandle) { u.read(h, readWhole) })
+	u.readRelated()
+}
+
 // readRecent reads the objects that are new, or that another program may still be writing.
 func (u *update) readRecent(handles []pkcs11.ObjectHandle) {
 	u.each(handles, func(h pkcs11.ObjectHandle) {

@@ -66,6 +66,7 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpLogout:    operation((*worker).logout),
 	hsm.OpSetCode:   operation((*worker).setCode),
 	hsm.OpObjects:   operation((*worker).objects),
+	hsm.OpReread:    operation((*worker).reread),
 	hsm.OpGlanced:   operation((*worker).glanced),
 	hsm.OpGlance:    operation((*worker).glance),
 	hsm.OpPublic:    operation((*worker).publicObjects),

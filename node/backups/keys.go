@@ -163,7 +163,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 	if err != nil {
 		return err
 	}
-	objects, err := token.Objects(ctx, 0, false)
+	objects, err := token.Objects(ctx, 0, true) // usage flags and dates may have changed unnoticed
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	if err != nil {
 		return err
 	}
-	objects, err := token.Objects(ctx, 0, false)
+	objects, err := token.Objects(ctx, 0, true) // usage flags and dates may have changed unnoticed
 	if err != nil {
 		return err
 	}
