@@ -60,11 +60,16 @@ func (c Certs) validate() error {
 
 // changed notes what a report changed about the certificates beside a key.
 func (h *Held) changed(old Held, at time.Time) {
-	h.CertsSince, h.CertsGone = old.CertsSince, old.CertsGone.without(h.Certs)
-	if h.Certs == old.Certs {
+	if h.CertsSince = old.CertsSince; h.Certs != old.Certs {
+		h.CertsSince = at
+	}
+	if h.Stored == "" { // as before protocol 3
+		h.CertsGone = old.CertsGone.without(h.Certs).with(old.Certs.without(h.Certs))
 		return
 	}
-	h.CertsSince, h.CertsGone = at, h.CertsGone.with(old.Certs.without(h.Certs))
+	// The oldest removals are forgotten first, because other nodes still have to follow the latest.
+	gone := slices.DeleteFunc(append(old.CertsGone.List(), old.Certs.List()...), func(d string) bool { return strings.Contains(string(h.Certs), d) })
+	h.CertsGone = Certs(strings.Join(gone[max(0, len(gone)-maxCerts):], " "))
 }
 
 // LacksCerts tells whether a copy of the key on another node has certificates beside it that are not here. Those that

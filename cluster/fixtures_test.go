@@ -283,11 +283,13 @@ func testDrill(id string) Drill {
 
 // theft lets node4 in, and declares it stolen.
 func theft() []step {
+	listed := testPackage("pkg-4", "node2", "node4")
+	listed.Listed = epoch
 	return append(admission("node4", 44),
 		step{"node4", Actor{ByNode, "node4"}, &PutSeat{Slot: "payments", Seat: testSeat("400")}},
 		step{"node1", anna, &AdmitSeat{Slot: "payments", Node: "node4", Serial: "400"}},
 		step{"node4", Actor{ByNode, "node4"}, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-1"), testHeld("key-4")}, Complete: true}},
-		step{"node1", anna, &RecordPackage{Package: testPackage("pkg-4", "node2", "node4")}},
+		step{"node1", anna, &RecordPackage{Package: listed}},
 		step{"node1", anna, &RecordPackage{Package: restoredPackage("key-1")}},
 		step{"node1", anna, &RemoveNode{Node: "node4", Stolen: true}},
 		step{"node1", anna, &SettleStolen{Record: testNode("node4").Key, Key: "key-4 payments"}},

@@ -12,7 +12,7 @@ type Inventory struct {
 	Reported time.Time       `json:"reported,omitzero"` // when the node last said that this is all; zero: never
 	Loose    int             `json:"loose"`             // incomplete objects seen: a private key without its public key, ...
 
-	Gone     map[string]Gone      `json:"gone,omitempty"`     // by fingerprint: keys that were here, and were removed here
+	Gone     map[string]Gone      `json:"gone,omitempty"`     // by fingerprint: keys that were here, and were removed here; oldest first since protocol 3
 	Released map[string]time.Time `json:"released,omitempty"` // by fingerprint: keys that are not here and may come, by a person's word
 
 	Data        map[string]Datum     `json:"data,omitempty" since:"2"`         // public data objects, by the hash of their names; only where they travel
@@ -53,7 +53,7 @@ type Held struct {
 	CertsSince time.Time `json:"certs_since,omitzero"` // when Certs changed last
 
 	Stored      string    `json:"stored,omitempty" since:"3"`      // digest of its names, public key object and certificates; see stored.go
-	StoredSince time.Time `json:"stored_since,omitzero" since:"3"` // when somebody changed them last; zero: nobody has since the key came
+	StoredSince time.Time `json:"stored_since,omitzero" since:"3"` // when somebody changed them last; zero: nobody has
 
 	Use string `json:"use,omitempty" since:"3"` // UseCA or UseOCSP, by its certificate or as its creator has said; empty: another one
 }
@@ -139,6 +139,9 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 			}
 			h.changed(old, m.Time)
 			h.stored(old, m.Time)
+			if !was {
+				s.inherit(c.Slot, &h)
+			}
 			h = s.shared(c.Slot, h)
 			keys[h.Fingerprint] = h
 			held.arrived(h.Fingerprint)

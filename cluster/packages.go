@@ -26,6 +26,8 @@ type Package struct {
 
 	Backup *FromBackup `json:"backup,omitempty" since:"3"` // its keys are from a backup, and for the node that recorded it; nil: from a token
 	Level  int         `json:"level,omitempty" since:"3"`  // security level of the token that they were on; 0: not known
+
+	Listed time.Time `json:"listed,omitzero" since:"3"` // State.LastReport when the token was read: later changes are not in the package
 }
 
 // FromBackup says which backup keys were restored from.

@@ -18,6 +18,15 @@ func (h *Held) stored(old Held, at time.Time) {
 	}
 }
 
+// inherit gives a new copy of a key the time of the change that it arrived with, so that it counts as later than copies without it.
+func (s *State) inherit(slot string, h *Held) {
+	for _, inv := range s.Keys[slot] {
+		if other := inv.Keys[h.Fingerprint]; other.Stored == h.Stored && other.StoredSince.After(h.StoredSince) {
+			h.StoredSince = other.StoredSince
+		}
+	}
+}
+
 // Behind reports whether another node's copy of the key has what is to come here: certificates, or names and other things
 // that were changed there later than here.
 func (h Held) Behind(other Held) bool {
@@ -30,4 +39,25 @@ func (h Held) Touched() time.Time {
 		return h.StoredSince
 	}
 	return h.CertsSince
+}
+
+// protocolStored is the first protocol in which names follow from node to node.
+const protocolStored = 3
+
+// LastReport returns the time of the last report on a slot, for Package.Listed. It is zero in earlier protocols.
+func (s *State) LastReport(slot string, keys []string) (last time.Time) {
+	if s.Protocol() < protocolStored {
+		return last
+	}
+	for _, inv := range s.Keys[slot] {
+		if inv.Reported.After(last) {
+			last = inv.Reported
+		}
+		for _, fp := range keys { // a report in parts may be unfinished
+			if at := inv.Keys[fp].Touched(); at.After(last) {
+				last = at
+			}
+		}
+	}
+	return last
 }

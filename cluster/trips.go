@@ -27,9 +27,9 @@ type Trips struct {
 
 // A parcel is a package, with those of its keys that are asked for.
 type parcel struct {
-	created time.Time
-	keys    []string
-	to      map[string]Trip // by receiver
+	read time.Time // it holds no change that was reported later
+	keys []string
+	to   map[string]Trip // by receiver
 }
 
 // Trips finds the packages with some keys of a slot. It costs as much as there are keys in the remembered packages of
@@ -43,7 +43,10 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 		if len(keys) == 0 || p.Slot != slot || !p.Auto {
 			continue
 		}
-		t := &parcel{created: p.Created, to: map[string]Trip{}}
+		t := &parcel{read: p.Created, to: map[string]Trip{}}
+		if !p.Listed.IsZero() && p.Listed.Before(p.Created) {
+			t.read = p.Listed
+		}
 		for _, fp := range p.Keys {
 			if asked[fp] {
 				t.keys, trips.by[fp] = append(t.keys, fp), append(trips.by[fp], t)
@@ -64,13 +67,13 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 	return trips
 }
 
-// To is the way of a key to a node that lacks it; or that has it and lacks certificates, by packages made after the
-// instant since then.
+// To is the way of a key to a node that lacks it; or that has it and lacks certificates, by packages that hold the
+// change at since.
 func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
 		one, is := p.to[node]
 		switch {
-		case !is || p.created.Before(since):
+		case !is || p.read.Before(since):
 		case one.Package != "":
 			if trip.Package == "" || one.Package < trip.Package { // the same on each node
 				trip.Package = one.Package
