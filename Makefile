@@ -47,9 +47,10 @@ test-daemons:
 race: deps-test ## every test with the race detector, also those of the daemons
 	$(GO) test $(RACE) -timeout 40m ./...
 
-soak: deps-test ## faults at random: histories of many clients, changes to tokens full of odd objects, then real daemons; ROUNDS of each (default 500), or TIME (10m); SEED repeats a run
+soak: deps-test ## faults at random: histories of many clients, changes to tokens full of odd objects, programs that rename and renew, then real daemons; ROUNDS of each (default 500), or TIME (10m); SEED repeats a run
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHistories$$' -timeout 50h ./cluster
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestOnlyWhatIsNamed$$' -timeout 50h ./hsm
+	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms)$$' -timeout 50h ./node
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry
 
 upgrade-test: deps-test ## upgrade three real nodes from the program of commit OLD to this one, one after the other; in 4 minutes

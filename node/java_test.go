@@ -24,6 +24,11 @@ func TestJavaRoutine(t *testing.T) {
 	newSlot(t, members, "java", cluster.Manual)
 	travellers(t, members[0], "java", cluster.SyncPolicy{Mode: cluster.Automatic})
 	one, two := newJava(t, members[0], "java"), newJava(t, members[1], "java")
+	defer func() {
+		if t.Failed() {
+			logSlot(t, members[0], "java")
+		}
+	}()
 	dir := t.TempDir()
 	file := func(name string) string { return filepath.Join(dir, name) }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
+	"iter"
 	"maps"
 	"math/big"
 	mathrand "math/rand/v2"
@@ -28,7 +29,18 @@ import (
 // In the end all tokens have the same objects. KEYFERRY_SOAK says how many steps are tried, KEYFERRY_SEED repeats a run.
 func TestSameObjects(t *testing.T) {
 	t.Parallel()
-	seed, steps := uint64(1), 12
+	seed, steps := soakSteps(t, 12)
+	p := newPrograms(t, seed, newCluster(t, 2))
+	p.others[0].Create(p.certificate("authority", "authority", p.ca.Raw))
+	for range steps {
+		p.step()
+	}
+	nodetest.Eventually(t, "all tokens have the same objects", func() bool { return slices.Equal(p.objects(0), p.objects(1)) })
+}
+
+// soakSteps returns the seed and the steps of a random test. KEYFERRY_TIME ends them early.
+func soakSteps(t *testing.T, steps int) (uint64, iter.Seq[int]) {
+	seed := uint64(1)
 	if n, err := strconv.Atoi(os.Getenv("KEYFERRY_SOAK")); err == nil {
 		seed, steps = mathrand.Uint64(), n
 	}
@@ -36,7 +48,19 @@ func TestSameObjects(t *testing.T) {
 		seed = n
 	}
 	t.Logf("seed %d", seed)
-	members := newCluster(t, 2)
+	limit, _ := time.ParseDuration(os.Getenv("KEYFERRY_TIME"))
+	return seed, func(yield func(int) bool) {
+		began := time.Now()
+		for n := range steps {
+			if !yield(n) || limit > 0 && time.Since(began) > limit {
+				return
+			}
+		}
+	}
+}
+
+// newPrograms creates the synchronized slot "demo", and starts another program on each of its tokens.
+func newPrograms(t *testing.T, seed uint64, members []*Member) *programs {
 	newSlot(t, members, "demo", cluster.Manual)
 	travellers(t, members[0], "demo", cluster.SyncPolicy{Mode: cluster.Automatic})
 	p := &programs{t: t, r: mathrand.New(mathrand.NewPCG(seed, 0)), members: members, ids: map[int]string{}, certs: map[int][]byte{}}
@@ -45,10 +69,7 @@ func TestSameObjects(t *testing.T) {
 		p.others = append(p.others, hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode))
 	}
 	p.authority()
-	for range steps {
-		p.step()
-	}
-	nodetest.Eventually(t, "all tokens have the same objects", func() bool { return slices.Equal(p.objects(0), p.objects(1)) })
+	return p
 }
 
 type programs struct {
@@ -73,7 +94,6 @@ func (p *programs) authority() {
 		p.t.Fatal(err)
 	}
 	p.ca, _ = x509.ParseCertificate(der)
-	p.others[0].Create(p.certificate("authority", "authority", der))
 }
 
 func (p *programs) certificate(id, label string, der []byte) hsmtest.Object {
@@ -100,7 +120,7 @@ func (p *programs) step() {
 			return false
 		}
 		key = o.Keys[i]
-		return p.sees(on, id) && slices.Equal(p.objects(0, "authority"), p.objects(1, "authority")) // of two changes at the same moment one is lost
+		return p.sees(on, id) && slices.Equal(p.objects(0, "authority"), p.objects(1, "authority")) && p.quiet() // of two changes at the same moment one is lost
 	})
 	switch p.r.IntN(3) {
 	case 0:
@@ -126,8 +146,8 @@ func (p *programs) sees(on int, id string) bool {
 	return n == 2
 }
 
-// certify replaces the certificate of a key as keytool does: the new one has the names of the old one.
-func (p *programs) certify(on, n int, key hsm.Key) {
+// issue returns a new certificate for a key.
+func (p *programs) issue(key hsm.Key) []byte {
 	public, err := key.PublicKey()
 	if err != nil {
 		p.t.Fatal(err)
@@ -137,6 +157,12 @@ func (p *programs) certify(on, n int, key hsm.Key) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
+	return der
+}
+
+// certify replaces the certificate of a key as keytool does: the new one has the names of the old one.
+func (p *programs) certify(on, n int, key hsm.Key) {
+	der := p.issue(key)
 	if old := p.certs[n]; old != nil {
 		nodetest.Eventually(p.t, "the old certificate is there", func() bool {
 			o, err := p.members[on].Sync.Here(p.t.Context(), "demo")

@@ -72,7 +72,7 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 	if len(prints) == 0 {
 		return nil
 	}
-	w := wayfinder{s: s, slot: slot, held: s.Keys[label], policy: policy, keys: c.keys, same: c.same.Of(slot), mixed: mixedSchemes(slot), able: map[string][]string{}, trustful: map[string]bool{}, now: now}
+	w := wayfinder{s: s, slot: slot, held: s.Keys[label], policy: policy, keys: c.keys, same: c.same.Of(slot), mixed: mixedSchemes(slot), able: map[string][]string{}, trustful: map[string]bool{}, removals: map[string]Removals{}, now: now}
 	w.compare = comparison{state: s, slot: slot, held: w.held, names: c.names(), found: map[question]string{}}
 	w.certs = w.lackingCerts(prints)
 	w.trips = s.Trips(label, prints, now)
@@ -99,7 +99,8 @@ type wayfinder struct {
 	waiting map[string]int             // by node: packages that are on their way there
 	able    map[string][]string        // by fingerprint: see ableTo
 
-	trustful map[string]bool // by node: see trustsAll
+	trustful map[string]bool     // by node: see trustsAll
+	removals map[string]Removals // by fingerprint: see offered
 	now      time.Time
 }
 
@@ -125,48 +126,6 @@ func (w *wayfinder) lacks(node, fp string) bool {
 		return lacks
 	}
 	return !has && w.same.Holder(w.held, node, fp) == "" // else the node has only not listed it yet
-}
-
-// lackingCerts finds the keys that lack certificates on some node which takes part, or have other names there than they were
-// given elsewhere since.
-func (w *wayfinder) lackingCerts(prints []string) map[cluster.Pair]time.Time {
-	lacking := map[cluster.Pair]time.Time{}
-	for _, fp := range prints {
-		if !w.keys[fp].differ {
-			continue
-		}
-		latest := map[[2]string]cluster.Held{} // few, on however many nodes
-		for _, node := range w.keys[fp].nodes {
-			h := w.held[node].Keys[fp]
-			if w.held[node].Bared[fp].After(w.now) { // the others follow later
-				continue
-			}
-			is := [2]string{string(h.Certs), h.Stored}
-			if old, known := latest[is]; !known || h.Touched().After(old.Touched()) {
-				latest[is] = h
-			}
-		}
-		for _, node := range w.keys[fp].nodes {
-			h := w.held[node].Keys[fp]
-			for _, o := range latest {
-				if w.takes(node) && h.Behind(o) && !w.beside(node, fp, o) {
-					pair := cluster.Pair{Key: fp, Node: node}
-					if since, known := lacking[pair]; !known || o.Touched().After(since) {
-						lacking[pair] = o.Touched()
-					}
-				}
-			}
-		}
-	}
-	return lacking
-}
-
-// beside reports whether another node that sees the token of a node has the certificates of o beside a key there.
-func (w *wayfinder) beside(node, fp string, o cluster.Held) bool {
-	return slices.ContainsFunc(w.same[node], func(other string) bool {
-		h, has := w.held[other].Keys[fp]
-		return has && other != node && !h.Behind(o)
-	})
 }
 
 // to are the ways to one node.
@@ -232,6 +191,13 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 	var why string
 	if way.Senders, why = w.senders(fp, node, mine); why != "" {
 		return say(WayBlocked, "%s", why)
+	}
+	if has {
+		var going string
+		if way.Senders, going = w.updaters(fp, node, way.Senders); len(way.Senders) == 0 {
+			way.State, way.Package = WayGoing, going
+			return way
+		}
 	}
 	h := w.held[way.Senders[0]].Keys[fp]
 	key := KeyCoverage{Key: KeyName{ID: h.ID, Label: h.Label, Fingerprint: fp}, Holders: w.keys[fp].nodes}
@@ -300,7 +266,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	for _, node := range holders {
 		h := w.held[node].Keys[fp]
 		switch {
-		case mine.Fingerprint != "" && (!mine.Behind(h) || w.same.Same(to, node)):
+		case mine.Fingerprint != "" && (!mine.Behind(w.offered(node, fp)) || w.same.Same(to, node)):
 		case h.Obstacle != "" && (mine.Fingerprint == "" || ObstacleCode(h.Obstacle) == ObstacleFormat): // certificates travel without their key
 			why = ObstacleWords(h.Obstacle)
 		case !w.s.Trusts(to, node):

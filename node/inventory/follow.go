@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"time"
@@ -23,7 +24,7 @@ type Follower struct {
 type followed struct {
 	Slot  string    `json:"slot"`
 	Key   string    `json:"key"`          // fingerprint
-	Like  string    `json:"like"`         // digest of what is stored with it at the other node
+	Like  string    `json:"like"`         // digest of what is stored with it at the other node; empty: its own
 	Since time.Time `json:"since"`        // when that was last changed
 	Is    string    `json:"is,omitempty"` // what the token has made of it; empty where the node stopped before it was known
 }
@@ -98,6 +99,6 @@ func (f *Follower) Told(slot string, h cluster.Held) cluster.Held {
 		delete(f.like, k)
 		return h
 	}
-	h.Stored, h.StoredSince = l.Like, l.Since
+	h.Stored, h.StoredSince = cmp.Or(l.Like, h.Stored), l.Since
 	return h
 }

@@ -118,15 +118,24 @@ func (k *Keys) begin(s *scan, at time.Time) {
 	s.begun = at
 }
 
-// lookNow is look for who holds s.looking.
-func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
+// tokenOf returns the token of a slot, and discards a scan that is no longer valid for it.
+func (k *Keys) tokenOf(label string, s *scan) (*hsm.Token, error) {
 	token, err := k.slots.Token(label)
 	if err != nil {
-		return outcome{}, err
+		return nil, err
 	}
 	protocol := k.h.State().Protocol()
 	if s.serial != token.Serial || s.protocol != protocol { // what is told depends on who has to understand it
 		s.serial, s.protocol, s.generation, s.held = token.Serial, protocol, 0, nil
+	}
+	return token, nil
+}
+
+// lookNow is look for who holds s.looking.
+func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
+	token, err := k.tokenOf(label, s)
+	if err != nil {
+		return outcome{}, err
 	}
 	objects, err := token.LookWithin(ctx, s.generation, depth, limit)
 	if err != nil {

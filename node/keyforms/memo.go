@@ -52,3 +52,17 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 	}
 	return held
 }
+
+// Refs returns the keys of the last listing that have some fingerprints.
+func (m *Memo) Refs(fingerprints []string) (refs []hsm.Ref) {
+	wanted := make(map[string]bool, len(fingerprints))
+	for _, fp := range fingerprints {
+		wanted[fp] = true
+	}
+	for ref, d := range m.keys {
+		if wanted[d.held.Fingerprint] {
+			refs = append(refs, ref)
+		}
+	}
+	return refs
+}

@@ -30,7 +30,7 @@ func TestMemo(t *testing.T) {
 		func() { o.Keys[0].Extractable = true },
 		func() { o.Certificates = append(o.Certificates, certificate("key", "CA")) },
 		func() { o.Certificates = append(o.Certificates, certificate("CA", "CA")) },
-		func() { o.Certificates[1].Label = "issuer" },
+		func() { o.Certificates[0].Label = "alias" },
 		func() { o.Certificates[0] = certificate("key", "CA") },
 		func() { protocol-- },
 		func() { o.Keys = nil },

@@ -101,10 +101,13 @@ func (s *Shelf) of(k hsm.Key) []hsm.Certificate {
 }
 
 // Stored is a digest of what is stored with a key. Two nodes with the same one have all of it under the same names.
+// Authorities are left out: keys share them, so one that arrives with another key would seem to be a change to this one.
 func Stored(k hsm.Key, certs []hsm.Certificate) string {
 	var lines []string
 	for _, c := range certs {
-		lines = append(lines, fmt.Sprintf("certificate %x %x %x", sha256.Sum256(c.DER), c.ID, c.Label))
+		if bytes.Equal(c.ID, k.ID) {
+			lines = append(lines, fmt.Sprintf("certificate %x %x %x", sha256.Sum256(c.DER), c.ID, c.Label))
+		}
 	}
 	slices.Sort(lines)
 	h := sha256.New()

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -119,11 +120,16 @@ type order struct {
 func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *acts.Progress) error {
 	now, slot, receivers := y.h.Now().UTC(), o.slot, o.receivers
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: y.h.State().Cluster.ID, Source: y.h.Name(), Slot: slot, Created: now, Expires: now.Add(y.around.Settings.PackageLife())}
-	export := func() (syncpkg.Content, error) { return y.exportKeys(ctx, h, receivers, o.keys, pr) }
-	if o.certs {
-		export = func() (syncpkg.Content, error) { return y.exportStored(ctx, slot, o.keys, pr) }
+	from, err := y.around.Keys.ForExport(ctx, slot, o.keys)
+	if err != nil {
+		return err
 	}
-	content, err := export()
+	var content syncpkg.Content
+	if o.certs {
+		content, err = exportStored(from, slot, o.keys, pr)
+	} else {
+		content, err = y.exportKeys(ctx, from, h, receivers, o.keys, pr)
+	}
 	if err != nil {
 		return err
 	}
@@ -166,6 +172,7 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *a
 	}
 	_, err = y.h.Cluster.Apply(ctx, &cluster.RecordPackage{Package: cluster.Package{
 		ID: h.ID, Slot: slot, Receivers: nodes, Keys: prints, SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Auto: o.auto,
+		Listed: from.State.LastReport(slot, prints),
 	}}, actor)
 	// Another node was faster, or a person decided otherwise; unless it is this very record, asked for twice.
 	if _, recorded := y.h.State().Packages[h.ID]; o.auto && !recorded && errors.Is(err, cluster.Conflict) {
@@ -181,16 +188,9 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *a
 }
 
 // exportKeys wraps the wanted keys inside the token, for the receivers' tokens.
-func (y *Builder) exportKeys(ctx context.Context, h syncpkg.Header, receivers []coverage.Receiver, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
+func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h syncpkg.Header, receivers []coverage.Receiver, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
 	var content syncpkg.Content
-	token, err := y.around.Slots.Token(h.Slot)
-	if err != nil {
-		return content, err
-	}
-	objects, err := token.Objects(ctx, 0, false) // usages and dates may be out of date: see docs/limits.md
-	if err != nil {
-		return content, err
-	}
+	token, objects := from.Token, from.Objects
 	chosen := chosenKeys(objects, wanted, func(k hsm.Key) bool { return keyforms.Obstacle(k) == "" })
 	if len(chosen) == 0 {
 		return content, acts.Refuse("the keys are no longer in slot %q", h.Slot)

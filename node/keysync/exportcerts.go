@@ -1,26 +1,17 @@
 package keysync
 
 import (
-	"context"
-
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // exportStored describes keys with what is stored with them, for nodes that have the keys. No key material goes with them, so it
 // does not matter whether a key can still leave its token. Where some program is of an earlier protocol, it is certificates only.
-func (y *Builder) exportStored(ctx context.Context, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
-	token, err := y.around.Slots.Token(slot)
-	if err != nil {
-		return syncpkg.Content{}, err
-	}
-	objects, err := token.Objects(ctx, 0, false)
-	if err != nil {
-		return syncpkg.Content{}, err
-	}
-	protocol := y.h.State().Protocol()
+func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
+	objects, protocol := from.Objects, from.State.Protocol()
 	shelf := keyforms.NewShelf(objects, protocol)
 	chosen := chosenKeys(objects, wanted, func(k hsm.Key) bool { return protocol >= keyforms.ProtocolStored || len(shelf.Packaged(k)) > 0 })
 	if len(chosen) == 0 {

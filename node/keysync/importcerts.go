@@ -17,15 +17,19 @@ import (
 // that were removed here do not come back.
 func (y *Importer) missingCertificates(slot string, k syncpkg.Key, o hsm.Objects) []hsm.Certificate {
 	fp := k.Fingerprint()
-	gone := y.h.State().Keys[slot][y.h.Name()].Keys[fp].CertsGone.List()
 	i := slices.IndexFunc(o.Keys, func(have hsm.Key) bool { return keyforms.Fingerprint(have) == fp })
 	if i < 0 || len(o.Keys[i].ID) == 0 { // without an ID nothing stands beside a key
 		return nil
 	}
-	id := o.Keys[i].ID // here it may be called something else than at the source
+	return y.missingBeside(slot, k, o.Keys[i].ID, o)
+}
+
+// missingBeside is missingCertificates for a key with a known ID here, which may differ from that at the source.
+func (y *Importer) missingBeside(slot string, k syncpkg.Key, id []byte, o hsm.Objects) []hsm.Certificate {
+	gone := y.h.State().Keys[slot][y.h.Name()].Keys[k.Fingerprint()].CertsGone.List()
 	var missing []hsm.Certificate
 	for _, c := range k.Certificates {
-		if slices.Contains(gone, string(keyforms.Certs([]hsm.Certificate{{DER: c.DER}}))) {
+		if slices.Contains(gone, digestOf(hsm.Certificate{DER: c.DER})) {
 			continue
 		}
 		one, own := hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}, true

@@ -20,7 +20,7 @@ func (y *Builder) Plan(slot string, to []string) (coverage.Plan, error) {
 // PlanCertificates looks for certificates that came to keys of this node after they had travelled.
 func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, error) {
 	return y.plan(coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}, Certificates: true}, to, func(mine, theirs cluster.Held) bool {
-		return theirs.Fingerprint != "" && theirs.Behind(mine)
+		return theirs.Fingerprint != "" && theirs.Behind(mine) && theirs.Behind(coverage.RemovalsOf(y.h.State().Keys[slot], mine.Fingerprint).Offered(mine))
 	})
 }
 

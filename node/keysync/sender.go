@@ -285,6 +285,9 @@ func (y *engine) turns(s *cluster.State, label string) (due map[parcel][]string,
 		y.travel.census[label] = coverage.NewCensus()
 	}
 	for _, w := range y.travel.census[label].Ways(s, label, s.Slots[label].Sync, now) {
+		if _, answered := s.Packages[w.Package].Receipts[w.Node]; answered { // if no report follows, it is due again without a change of state
+			again = retry.Soonest(again, now.Add(travelPause))
+		}
 		rank := slices.Index(w.Senders, me)
 		if w.State != coverage.WayDue || rank < 0 {
 			continue

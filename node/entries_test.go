@@ -1,0 +1,176 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/miekg/pkcs11"
+)
+
+// promptly is shorter than the time for which an imported package counts as still on its way.
+const promptly = 25 * time.Second
+
+// An entry is a key pair with its certificates, as it should be on every token.
+type entry struct {
+	key       hsm.Key
+	id, label string
+	certs     [][]byte
+}
+
+// newEntry creates a certified key pair on node1.
+func (p *programs) newEntry(id string) *entry {
+	p.t.Helper()
+	e := &entry{id: id, label: id}
+	p.others[0].Make([]byte(id), id, 1)
+	nodetest.Eventually(p.t, "node1 lists the key", func() bool {
+		o, _ := p.members[0].Sync.Here(p.t.Context(), "demo")
+		for _, k := range o.Keys {
+			if string(k.ID) == id {
+				e.key = k
+			}
+		}
+		return len(e.key.Public) > 0
+	})
+	p.addCertificate(0, e)
+	return e
+}
+
+func (p *programs) addCertificate(on int, e *entry) {
+	der := p.issue(e.key)
+	e.certs = append(e.certs, der)
+	p.others[on].Create(p.certificate(e.id, e.label, der))
+}
+
+func (p *programs) removeCertificates(on int, e *entry) {
+	for _, der := range e.certs {
+		p.others[on].Remove(hsmtest.Object{pkcs11.CKA_VALUE: string(der)})
+	}
+	e.certs = nil
+}
+
+func (p *programs) relabel(on int, e *entry, label string) {
+	e.label = label
+	p.others[on].Relabel([]byte(e.id), label)
+}
+
+// report returns once the cluster knows what is on the token of a node.
+func (p *programs) report(on int) {
+	p.t.Helper()
+	if err := p.members[on].Keys.Look(p.t.Context(), "demo"); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p *programs) synchronize(mode string, nodes ...string) {
+	travellers(p.t, p.members[0], "demo", cluster.SyncPolicy{Mode: mode, Nodes: nodes})
+}
+
+func objectLine(class, id, label, value string) string {
+	return fmt.Sprintf("class %d, ID %q, label %q, value %.4x", class[0], id, label, sha256.Sum256([]byte(value)))
+}
+
+// lines describes the objects on a token, except for the authority and the node's own.
+func (p *programs) lines(on int) (list []string) {
+	for _, o := range p.others[on].Objects() {
+		if id := o[pkcs11.CKA_ID]; id != "authority" && !strings.HasPrefix(id, "keyferry") && o[pkcs11.CKA_CLASS] != "" {
+			list = append(list, objectLine(o[pkcs11.CKA_CLASS], id, o[pkcs11.CKA_LABEL], o[pkcs11.CKA_VALUE]))
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// quiet reports whether no node has anything to send or import.
+func (p *programs) quiet() bool {
+	for _, m := range p.members {
+		s := m.State()
+		for _, pkg := range s.Packages {
+			if len(pkg.Receipts)+len(pkg.Refusals) < len(pkg.Receivers) {
+				return false
+			}
+		}
+		if len(coverage.Ways(s, "demo", s.Slots["demo"].Sync, time.Now())) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// expect waits until every token holds exactly these entries. Equal tokens are not enough: a change may have been undone on all.
+func (p *programs) expect(entries ...*entry) {
+	p.t.Helper()
+	var want []string
+	for _, e := range entries {
+		want = append(want, objectLine(hsmtest.Number(pkcs11.CKO_PRIVATE_KEY), e.id, e.label, ""), objectLine(hsmtest.Number(pkcs11.CKO_PUBLIC_KEY), e.id, e.label, ""))
+		for _, der := range e.certs {
+			want = append(want, objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), e.id, e.label, string(der)))
+		}
+	}
+	slices.Sort(want)
+	if await.Within(promptly, func() bool {
+		same := p.quiet()
+		for on := range p.members {
+			same = same && slices.Equal(p.lines(on), want)
+		}
+		return same && p.quiet()
+	}) {
+		return
+	}
+	for on, m := range p.members {
+		p.t.Logf("%s has:\n%s", m.Name(), strings.Join(p.lines(on), "\n"))
+	}
+	logSlot(p.t, p.members[0], "demo")
+	p.t.Fatalf("not in %v on every token:\n%s", promptly, strings.Join(want, "\n"))
+}
+
+// logSlot logs what the cluster knows of the keys of a slot.
+func logSlot(t *testing.T, m *Member, slot string) {
+	t.Helper()
+	s := m.State()
+	for node, inv := range s.Keys[slot] {
+		t.Logf("%s reports %+v", node, inv.Keys)
+	}
+	t.Logf("still to be copied: %+v", coverage.Ways(s, slot, s.Slots[slot].Sync, time.Now()))
+}
+
+// carry creates a package on one node and imports it on another, as a person does.
+func (p *programs) carry(from, to int, build func(context.Context, cluster.Actor, string, []string, ...string) (*acts.Job, error)) {
+	p.t.Helper()
+	t, a, b := p.t, p.members[from], p.members[to]
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	job, err := build(t.Context(), console, "demo", nil)
+	built, err := finish(t, a, job, err)
+	must(err)
+	s, err := a.Sync.Get(built.Result)
+	must(err)
+	_, err = b.Sync.Stage(t.Context(), console, bytes.NewReader(bytesOf(t, a, s)))
+	must(err)
+	job, err = b.Sync.Import(t.Context(), console, s.SHA256)
+	_, err = finish(t, b, job, err)
+	must(err)
+}
+
+// awaitLike waits until the token of a node holds the same as that of another, and the cluster knows it.
+func (p *programs) awaitLike(on, other int) {
+	p.t.Helper()
+	await.Until(p.t, promptly, p.members[on].Name()+" follows", func() bool { return slices.Equal(p.lines(on), p.lines(other)) })
+	p.report(on)
+}

@@ -1,0 +1,55 @@
+package inventory
+
+import (
+	"context"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+)
+
+// A Listing is the content of a token, and the state of the cluster just after that content was reported.
+type Listing struct {
+	Token   *hsm.Token
+	Objects hsm.Objects
+	State   *cluster.State
+}
+
+// ForExport reads all attributes of some keys again, and reports what has changed. A package then holds nothing that the cluster
+// does not know of: a certificate that was sent but never reported could not be recognized as replaced later.
+func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []string) (Listing, error) {
+	s := k.lockScan(label)
+	defer s.looking.Unlock()
+	k.begin(s, time.Now())
+	defer k.begin(s, time.Time{})
+	token, err := k.tokenOf(label, s)
+	if err != nil {
+		return Listing{}, err
+	}
+	objects, err := token.Reread(ctx, s.memo.Refs(fingerprints))
+	if err != nil {
+		return Listing{}, err
+	}
+	if objects.Generation != s.generation {
+		k.remember(label, s, objects)
+		s.settled = false
+	}
+	if !s.settled {
+		_, err = k.report(ctx, label, s, token)
+		signal(s.wake) // the next look publishes the rest
+	}
+	return Listing{token, objects, k.h.State()}, err
+}
+
+// Pause keeps a slot from being looked at until resume is called. Otherwise a look that began before this node changed a key
+// could end after it, and report the earlier state as a new change.
+func (k *Keys) Pause(label string) (resume func()) { return k.lockScan(label).looking.Unlock }
+
+// lockScan returns the scan of a slot with scan.looking held.
+func (k *Keys) lockScan(label string) *scan {
+	k.mu.Lock()
+	s := k.scan(label)
+	k.mu.Unlock()
+	s.looking.Lock()
+	return s
+}

@@ -1,0 +1,30 @@
+package keysync
+
+import (
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/nodetest"
+)
+
+// An imported package counts as on its way until the receiver reports, or for some time. No change of state marks the end of that time.
+func TestSenderWakesAfterReceipt(t *testing.T) {
+	now := time.Now()
+	p := cluster.Package{Slot: "demo", Source: "node1", Receivers: []string{"node2"}, Keys: []string{"key"}, Auto: true,
+		Created: now, Expires: now.Add(time.Hour), Receipts: map[string]cluster.Receipt{}}
+	s := &cluster.State{
+		Nodes:    map[string]cluster.Node{"node1": {}, "node2": {}},
+		Slots:    map[string]cluster.Slot{"demo": {Label: "demo", Sync: cluster.SyncPolicy{Mode: cluster.Automatic}, Seats: map[string]cluster.Seat{"node1": {}, "node2": {}}}},
+		Keys:     map[string]map[string]cluster.Inventory{"demo": {"node1": {Keys: map[string]cluster.Held{"key": {Fingerprint: "key"}}}}},
+		Packages: map[string]cluster.Package{"package": p},
+	}
+	y := &engine{h: nodetest.Host(t), travel: newTravel()}
+	if _, again := y.turns(s, "demo"); !again.IsZero() {
+		t.Errorf("before the receipt, the sender looks again at %v", again)
+	}
+	p.Receipts["node2"] = cluster.Receipt{Time: time.Now()}
+	if _, again := y.turns(s, "demo"); again.IsZero() || time.Until(again) > travelPause {
+		t.Errorf("after the receipt, the sender looks again at %v", again)
+	}
+}
