@@ -12,7 +12,7 @@ type Inventory struct {
 	Reported time.Time       `json:"reported,omitzero"` // when the node last said that this is all; zero: never
 	Loose    int             `json:"loose"`             // incomplete objects seen: a private key without its public key, ...
 
-	Gone     map[string]Gone      `json:"gone,omitempty"`     // by fingerprint: keys that were here, and were removed here; oldest first since protocol 3
+	Gone     map[string]Gone      `json:"gone,omitempty"`     // by fingerprint: keys that were here, and were removed here
 	Released map[string]time.Time `json:"released,omitempty"` // by fingerprint: keys that are not here and may come, by a person's word
 
 	Data        map[string]Datum     `json:"data,omitempty" since:"2"`         // public data objects, by the hash of their names; only where they travel
@@ -49,7 +49,7 @@ type Held struct {
 	Traits       string    `json:"traits,omitempty" since:"2"` // its other attributes, as nodes write them down for one another; see node/twins.go
 	Since        time.Time `json:"since"`                      // when the node first reported it
 
-	CertsGone  Certs     `json:"certs_gone,omitempty"` // certificates that were beside it, and were removed here
+	CertsGone  Certs     `json:"certs_gone,omitempty"` // certificates that were beside it, and were removed here; oldest first since protocol 3
 	CertsSince time.Time `json:"certs_since,omitzero"` // when Certs changed last
 
 	Stored      string    `json:"stored,omitempty" since:"3"`      // digest of its names, public key object and certificates; see stored.go

@@ -72,10 +72,21 @@ func (p *programs) report(on int) {
 	if err := p.members[on].Keys.Look(p.t.Context(), "demo"); err != nil {
 		p.t.Fatal(err)
 	}
+	p.catchUp(on)
+}
+
+// catchUp waits until all nodes know what one of them knows.
+func (p *programs) catchUp(with int) {
+	p.t.Helper()
+	index := p.members[with].State().Index
+	for _, m := range p.members {
+		nodetest.Eventually(p.t, m.Name()+" has the current state", func() bool { return m.State().Index >= index })
+	}
 }
 
 func (p *programs) synchronize(mode string, nodes ...string) {
 	travellers(p.t, p.members[0], "demo", cluster.SyncPolicy{Mode: mode, Nodes: nodes})
+	p.catchUp(0)
 }
 
 func objectLine(class, id, label, value string) string {
@@ -159,6 +170,7 @@ func (p *programs) carry(from, to int, build func(context.Context, cluster.Actor
 	job, err := build(t.Context(), console, "demo", nil)
 	built, err := finish(t, a, job, err)
 	must(err)
+	p.catchUp(from)
 	s, err := a.Sync.Get(built.Result)
 	must(err)
 	_, err = b.Sync.Stage(t.Context(), console, bytes.NewReader(bytesOf(t, a, s)))

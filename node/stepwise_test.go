@@ -97,6 +97,45 @@ func TestCertificateKeepsLaterNames(t *testing.T) {
 	p.expect(e)
 }
 
+// A renewal on one node and a later rename on another both count, whichever package arrives first.
+func TestRenewalAndRename(t *testing.T) {
+	t.Parallel()
+	p := newPrograms(t, 1, newCluster(t, 2))
+	e := p.newEntry("key")
+	p.expect(e)
+	for first := range 2 {
+		p.synchronize(cluster.ByHand)
+		e.label += "+"
+		p.removeCertificates(0, e)
+		p.addCertificate(0, e)
+		p.report(0)
+		p.relabel(1, e, e.label)
+		p.report(1)
+		p.carry(first, 1-first, p.members[first].Sync.BuildCertificates)
+		p.synchronize(cluster.Automatic)
+		p.expect(e)
+	}
+}
+
+// An authority's certificate that was removed on one node still reaches the others.
+func TestAuthorityRemovedOnOneNode(t *testing.T) {
+	t.Parallel()
+	p := newPrograms(t, 1, newCluster(t, 3))
+	e := p.newEntry("key")
+	p.report(0)
+	p.relabel(0, e, "renamed")
+	p.expect(e)
+	p.synchronize(cluster.ByHand)
+	authority := p.certificate("authority", "authority", p.ca.Raw)
+	p.others[0].Create(authority)
+	p.report(0)
+	p.others[0].Remove(hsmtest.Object{pkcs11.CKA_ID: "authority"})
+	p.report(0)
+	p.others[1].Create(authority)
+	p.synchronize(cluster.Automatic)
+	await.Until(t, promptly, "node3 has the authority", func() bool { return len(p.objects(2)) > len(p.objects(2, "authority")) })
+}
+
 // An authority's certificate that arrives with one key is no later change of the other keys that it has certified.
 func TestAuthorityKeepsNames(t *testing.T) {
 	t.Parallel()

@@ -29,8 +29,7 @@ func RemovalsOf(held map[string]cluster.Inventory, fp string) Removals {
 
 // Outdated reports whether a copy of the key has a certificate only because it has not followed the removal.
 func (r Removals) Outdated(h cluster.Held, digest string) bool {
-	at := r[digest]
-	return !at.IsZero() && !at.Before(h.StoredSince)
+	return r[digest].After(h.StoredSince)
 }
 
 // Offered returns a copy of the key without its outdated certificates, which must not spread to nodes that never had them.

@@ -35,15 +35,18 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 	// A source that has followed another node reports the digest of that one, so a difference alone is no later change.
 	if sent != theirs.Stored && held[a.header.Source].Reported.After(record.Listed) {
 		switch {
-		case record.Auto:
+		case record.Auto && theirs.Touched().After(record.Listed):
 			return nil // the next package has the current state
-		case mine.StoredSince.After(a.header.Created):
-			return a.merge(have, mine, theirs, missing)
+		case record.Auto, mine.StoredSince.After(a.header.Created):
+			return a.merge(have, in.Certificates, missing)
 		}
 		return a.follow(have, in, cluster.Held{Stored: sent, StoredSince: before(theirs.StoredSince, a.header.Created)})
 	}
 	if mine.StoredSince.After(theirs.StoredSince) || mine.Stored == theirs.Stored && sent != theirs.Stored {
-		return a.merge(have, mine, theirs, missing)
+		return a.merge(have, in.Certificates, missing)
+	}
+	if theirs.LacksCerts(mine) && mine.StoredSince.After(theirs.CertsSince) { // renewed here, then renamed there
+		in.Certificates = slices.DeleteFunc(in.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, in.ID) && removedFrom(mine, c) })
 	}
 	return a.follow(have, in, theirs)
 }
@@ -62,22 +65,32 @@ func (a adapter) follow(have hsm.Key, in hsm.Incoming, like cluster.Held) *adapt
 	return &adaptation{hsm.Adaptation{Key: have, Beside: besideID(a.objects, have.ID), Like: in, Replaced: replaced}, like}
 }
 
-// merge keeps the names and only adds certificates. The result counts as just later than the last change here, so that other
+// merge keeps the names and takes over new certificates. The result counts as just later than the last change here, so that other
 // nodes follow it but no later change is undone.
-func (a adapter) merge(have hsm.Key, mine, theirs cluster.Held, missing []hsm.Certificate) *adaptation {
-	removals := coverage.RemovalsOf(a.state.Keys[a.header.Slot], mine.Fingerprint)
-	missing = slices.DeleteFunc(missing, func(c hsm.Certificate) bool { return removals.Outdated(theirs, digestOf(c)) })
+func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adaptation {
+	held, fp := a.state.Keys[a.header.Slot], keyforms.Fingerprint(have)
+	mine, theirs, removals := held[a.node].Keys[fp], held[a.header.Source].Keys[fp], coverage.RemovalsOf(held, fp)
+	missing = slices.DeleteFunc(missing, func(c hsm.Certificate) bool { return removedFrom(theirs, c) || removals.Outdated(theirs, digestOf(c)) })
 	if len(missing) == 0 {
 		return nil
 	}
-	like := mine
-	for _, c := range missing {
-		if _, removed := removals[digestOf(c)]; !removed && bytes.Equal(c.ID, have.ID) { // else it would return to where it was removed
-			like = cluster.Held{StoredSince: mine.StoredSince.Add(time.Nanosecond)}
+	in := hsm.Incoming{Key: hsm.Key{ID: have.ID, Label: have.Label}, Certificates: missing}
+	change := &adaptation{hsm.Adaptation{Key: have, Beside: besideID(a.objects, have.ID), Like: in}, mine}
+	renewed := slices.ContainsFunc(missing, func(c hsm.Certificate) bool {
+		_, removed := removals[digestOf(c)] // it must not return to where it was removed
+		return !removed && bytes.Equal(c.ID, have.ID)
+	})
+	if renewed {
+		change.like = cluster.Held{StoredSince: mine.StoredSince.Add(time.Nanosecond)}
+		if theirs.StoredSince.After(mine.CertsSince) { // else the old certificate may have been added here again
+			change.Replaced = a.replaced(fp, brought)
 		}
 	}
-	in := hsm.Incoming{Key: hsm.Key{ID: have.ID, Label: have.Label}, Certificates: missing}
-	return &adaptation{hsm.Adaptation{Key: have, Beside: besideID(a.objects, have.ID), Like: in}, like}
+	return change
+}
+
+func removedFrom(h cluster.Held, c hsm.Certificate) bool {
+	return slices.Contains(h.CertsGone.List(), digestOf(c))
 }
 
 // replaced returns the certificates here that were removed at the source, where others took their place or the policy has
