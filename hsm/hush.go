@@ -19,8 +19,8 @@ type hush struct {
 // hushAfter is how long what a call has printed may be on its way.
 const hushAfter = time.Second
 
-// give notes the codes in the arguments of a call until it is done, and a moment longer.
-func (h *hush) give(args any) (done func()) {
+// give notes the codes in the arguments of a call until it is done and its output has been read.
+func (h *hush) give(args any, output *lineLog) (done func()) {
 	var codes [][]byte
 	switch a := args.(type) {
 	case CodeArgs:
@@ -49,6 +49,7 @@ func (h *hush) give(args any) (done func()) {
 	}
 	return func() {
 		time.AfterFunc(hushAfter, func() {
+			output.awaitIdle()
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			for _, c := range own {

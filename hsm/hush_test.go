@@ -5,8 +5,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 )
 
 // A logged is a log that several write and one reads.
@@ -57,6 +59,26 @@ func TestModuleThatPrintsCodes(t *testing.T) {
 				t.Errorf("the log has %q as %q", code[i:i+4], dump)
 			}
 		}
+	}
+}
+
+// A code is blanked even if the log is so slow that the line is read long after the call.
+func TestSlowLogHasNoCodes(t *testing.T) {
+	t.Parallel()
+	var log logged
+	cfg := hsmtest.SoftHSM(t, t.TempDir())
+	cfg.Env["PKCS11SPY"], cfg.Path = cfg.Path, hsmtest.Spy(t)
+	cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+	m := hsmtest.Start(t, cfg)
+	tok := hsmtest.NewToken(t, m, "talks")
+	log.mu.Lock()
+	time.AfterFunc(3*time.Second, log.mu.Unlock)
+	if err := tok.SetCode(t.Context(), []byte(hsmtest.Code), []byte("another-code")); err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, time.Minute, "the call is in the log", func() bool { return strings.Contains(log.String(), "pNewPin") })
+	if strings.Contains(log.String(), hsmtest.Code) {
+		t.Error("the log has the old code")
 	}
 }
 

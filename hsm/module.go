@@ -314,7 +314,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 	if p := l.m.cfg.Patience; p > 0 {
 		limit = min(limit, p)
 	}
-	defer l.m.secret.give(args)()
+	defer l.m.secret.give(args, l.p.output)()
 	err := l.m.guard(op, func() error {
 		f, err := l.p.conn.roundTrip(ctx, op, args, limit)
 		if errors.Is(err, errDeadline) {

@@ -30,11 +30,12 @@ const Lingering = 10 * time.Second
 
 // A process is one running child.
 type process struct {
-	cmd   *exec.Cmd
-	conn  *conn
-	epoch uint64
-	gone  <-chan struct{}
-	began time.Time
+	output *lineLog
+	cmd    *exec.Cmd
+	conn   *conn
+	epoch  uint64
+	gone   <-chan struct{}
+	began  time.Time
 
 	overlooks bool // see Info
 
@@ -93,7 +94,7 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 		return nil, fmt.Errorf("starting the HSM worker: %w", err)
 	}
 	c := newConn(rw)
-	return &process{cmd: cmd, conn: c, epoch: epoch, gone: c.gone, began: time.Now()}, nil
+	return &process{cmd: cmd, output: logTo, conn: c, epoch: epoch, gone: c.gone, began: time.Now()}, nil
 }
 
 // kill ends the child now.
@@ -119,15 +120,32 @@ func (p *process) end() string {
 
 // lineLog passes what a module prints to the log, line by line, cut to a sane length and without codes.
 type lineLog struct {
-	log  *slog.Logger
-	hush func(text []byte)
-	rest []byte
+	log   *slog.Logger
+	hush  func(text []byte)
+	rest  []byte
+	steps atomic.Uint64 // counts the starts and ends of writes, so it is odd during one
+}
+
+// outputPause is how long no output must arrive before all earlier output counts as read.
+const outputPause = 100 * time.Millisecond
+
+// awaitIdle returns when the log has caught up with the module.
+func (l *lineLog) awaitIdle() {
+	for {
+		before := l.steps.Load()
+		time.Sleep(outputPause)
+		if before%2 == 0 && l.steps.Load() == before {
+			return
+		}
+	}
 }
 
 // mostSaid is how long a line may be before it is cut.
 const mostSaid = 4096 + mostHex
 
 func (l *lineLog) Write(b []byte) (int, error) {
+	l.steps.Add(1)
+	defer l.steps.Add(1)
 	l.rest = append(l.rest, b...)
 	for {
 		n, line, _ := bufio.ScanLines(l.rest, false)
