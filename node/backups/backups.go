@@ -252,10 +252,13 @@ func (b *Backups) ended(i int, m backup.Manifest, size int64, err error) {
 	}
 }
 
+// protocolRuns is the first protocol in which nodes report their backups.
+const protocolRuns = 3
+
 // report tells the cluster, where it does not know.
 func (b *Backups) report(ctx context.Context) {
 	s, runs := b.h.State(), b.Runs()
-	if _, member := s.Nodes[b.h.Name()]; !member || s.Protocol() < cluster.Protocol || !b.h.Cluster.Status().Quorum {
+	if _, member := s.Nodes[b.h.Name()]; !member || s.Protocol() < protocolRuns || !b.h.Cluster.Status().Quorum {
 		return
 	}
 	if known := s.Backup.Runs[b.h.Name()]; len(runs) == len(known) && (len(runs) == 0 || reflect.DeepEqual(runs, known)) {
