@@ -54,7 +54,7 @@ soak: deps-test ## faults at random: histories of many clients, changes to token
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry
 
 upgrade-test: deps-test ## upgrade three real nodes from the program of commit OLD to this one, one after the other; in 4 minutes
-	@test -n "$(OLD)" || { echo "say which commit: make upgrade-test OLD=v1.2"; exit 2; }
+	@test -n "$(OLD)" || { echo "say which commit: make upgrade-test OLD=b7f3075"; exit 2; }
 	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old
 	cd bin/old && $(GO) build -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry && rm -rf ../old
 	KEYFERRY_OLD=$(CURDIR)/bin/keyferry-old $(GO) test -run '^TestUpgrade$$' -count=1 -v -timeout 20m ./cmd/keyferry

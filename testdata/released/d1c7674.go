@@ -1,7 +1,5 @@
 // Code generated from the type information of commit d1c7674. DO NOT EDIT.
 
-// Package released uses every exported name, method and field of that release with the type it had there, and uses each struct
-// that was comparable as a map key. "make vet" compiles it. apidiff alone does not follow aliases to types that moved.
 package released
 
 import (

@@ -1,0 +1,7 @@
+// Package released uses the exported names of each release with the types that they had there. "make vet" compiles it, so a
+// change that would break a program fails there. apidiff alone does not follow aliases to types that moved.
+//
+// After a release, add a line for its commit and run "go generate ./testdata/released".
+package released
+
+//go:generate go run ./generate b7f3075
