@@ -1,18 +1,13 @@
 package webconf
 
 import (
-	"bytes"
-	"fmt"
 	"html/template"
-	"io/fs"
 	"maps"
 	"net/http"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/assets"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -24,40 +19,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/labstack/echo/v4"
 )
-
-// views are the templates, one set per page: each is the layout and the parts with one page's content.
-type views struct {
-	sets  map[string]*template.Template
-	cores chan struct{} // pages are drawn by as many as there are cores, so that Raft does not stand in line behind 200 of them
-}
-
-func newViews(files *static) (*views, error) {
-	base := template.New("").Funcs(functions(files)).Option("missingkey=error")
-	templates := assets.Templates()
-	base, err := base.ParseFS(templates, "layout.html", "parts.html")
-	if err != nil {
-		return nil, err
-	}
-	names, err := fs.Glob(templates, "*.html")
-	if err != nil {
-		return nil, err
-	}
-	v := &views{sets: map[string]*template.Template{}, cores: make(chan struct{}, runtime.GOMAXPROCS(0))}
-	for _, file := range names {
-		name := strings.TrimSuffix(file, ".html")
-		if name == "layout" || name == "parts" {
-			continue
-		}
-		set, err := base.Clone()
-		if err != nil {
-			return nil, err
-		}
-		if v.sets[name], err = set.ParseFS(templates, file); err != nil {
-			return nil, err
-		}
-	}
-	return v, nil
-}
 
 // functions are what templates can call.
 func functions(files *static) template.FuncMap {
@@ -189,19 +150,6 @@ func menuOf(v *situation.Situation, actor cluster.Actor) []menuEntry {
 
 // Failed tells whether a form is shown again because something was wrong with it.
 func (p page) Failed() bool { return p.Form != nil && !p.Form.ok() }
-
-// draw writes a page as HTML.
-func (v *views) draw(p page) ([]byte, error) {
-	set, ok := v.sets[p.Name]
-	if !ok {
-		return nil, fmt.Errorf("there is no template %q", p.Name)
-	}
-	v.cores <- struct{}{}
-	defer func() { <-v.cores }()
-	var b bytes.Buffer
-	err := set.ExecuteTemplate(&b, "layout", p)
-	return b.Bytes(), err
-}
 
 // show answers with a page.
 func (c *call) show(p page) error {

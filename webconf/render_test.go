@@ -430,7 +430,7 @@ func TestEveryPage(t *testing.T) {
 			t.Errorf("%s, %s: %s", p.Name, p.state, complaint)
 		}
 	}
-	for name := range views.sets {
+	for _, name := range views.pages {
 		if drawn[name] < 2 {
 			t.Errorf("template %s was drawn %d times", name, drawn[name])
 		}

@@ -1,0 +1,95 @@
+package webconf
+
+import (
+	"bytes"
+	"fmt"
+	"html/template"
+	"io/fs"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/assets"
+)
+
+// views are the templates of all pages, in one set. A copy of the layout and the parts for each page would take 19 MiB.
+type views struct {
+	set   *template.Template
+	pages []string
+	cores chan struct{} // pages are drawn by as many as there are cores, so that Raft does not stand in line behind 200 of them
+}
+
+// blocks are the templates that each page may define for the layout. In the set they are named page/block.
+var blocks = []string{"head", "lead", "actions", "content"}
+
+// A filled page is what the layout draws: a page with its blocks already drawn.
+type filled struct {
+	page
+	Head, Lead, Actions, Content template.HTML
+}
+
+func newViews(files *static) (*views, error) {
+	templates, funcs := assets.Templates(), functions(files)
+	names, err := fs.Glob(templates, "*.html")
+	if err != nil {
+		return nil, err
+	}
+	v := &views{set: template.New("").Funcs(funcs).Option("missingkey=error"), cores: make(chan struct{}, runtime.GOMAXPROCS(0))}
+	for _, file := range names {
+		parsed, err := template.New(file).Funcs(funcs).ParseFS(templates, file)
+		if err != nil {
+			return nil, err
+		}
+		if err := v.add(strings.TrimSuffix(file, ".html"), parsed); err != nil {
+			return nil, err
+		}
+	}
+	return v, nil
+}
+
+// add moves what a file defines into the set. A file that defines "content" is a page.
+func (v *views) add(page string, file *template.Template) error {
+	for _, t := range file.Templates() {
+		name := t.Name()
+		if name == file.Name() { // the space between its definitions
+			continue
+		}
+		if name == "content" {
+			v.pages = append(v.pages, page)
+		}
+		if slices.Contains(blocks, name) {
+			name = page + "/" + name
+		}
+		if other := v.set.Lookup(name); other != nil {
+			return fmt.Errorf("%s and %s both define the template %q: rename one", other.Tree.ParseName, file.Name(), name)
+		}
+		if _, err := v.set.AddParseTree(name, t.Tree); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// draw writes a page as HTML.
+func (v *views) draw(p page) ([]byte, error) {
+	if !slices.Contains(v.pages, p.Name) {
+		return nil, fmt.Errorf("there is no template %q", p.Name)
+	}
+	v.cores <- struct{}{}
+	defer func() { <-v.cores }()
+	f := filled{page: p}
+	for i, drawn := range []*template.HTML{&f.Head, &f.Lead, &f.Actions, &f.Content} {
+		block := v.set.Lookup(p.Name + "/" + blocks[i])
+		if block == nil {
+			continue
+		}
+		var b strings.Builder
+		if err := block.Execute(&b, p); err != nil {
+			return nil, err
+		}
+		*drawn = template.HTML(b.String()) // escaped by the same package, which refuses a template that ends inside a tag
+	}
+	var b bytes.Buffer
+	err := v.set.ExecuteTemplate(&b, "layout", f)
+	return b.Bytes(), err
+}
