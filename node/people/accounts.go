@@ -202,7 +202,7 @@ func (a *Accounts) argon2(ctx context.Context, password string, salt []byte, cos
 	}
 	sum := argon2.IDKey([]byte(password), salt, cost.passes, cost.memory, cost.threads, size)
 	<-a.hashing
-	if len(a.hashing) == 0 {
+	if len(a.hashing) == 0 && cost != leastCost { // 8 KiB are not worth a collection of the whole heap
 		debug.FreeOSMemory()
 	}
 	return sum, nil
