@@ -108,7 +108,11 @@ func (c *ForceRule) apply(s *State, m Meta) error {
 
 // leaving is what is remembered of nodes that are left behind.
 func (s *State) leaving(nodes []string) []Left {
-	left, lost := []Left{}, s.HeldOnlyBy(nodes)
+	counts := Held.Identified
+	if s.Protocol() < protocolIdentified { // the numbers are in the audit trail, which older programs compute, too
+		counts = func(Held) bool { return true }
+	}
+	left, lost := []Left{}, s.heldOnlyBy(nodes, counts)
 	for _, name := range nodes {
 		n := s.Nodes[name]
 		l := Left{Node: name, Keys: []string{n.Key}, Alone: len(lost[name])}
@@ -136,20 +140,26 @@ func (s *State) Agreement(votes []Vote, actor Actor, node string) (has, needs in
 	return a.needs(p) - s.missing(a, []Policy{p}), a.needs(p), p.Role
 }
 
-// HeldOnlyBy lists the keys that are on some of these nodes and on no other: by node.
+// HeldOnlyBy lists the keys that are on some of these nodes and on no other: by node. A key that is not identified is always
+// listed, because this package cannot tell which nodes see the same token.
 func (s *State) HeldOnlyBy(nodes []string) map[string][]StolenKey {
+	return s.heldOnlyBy(nodes, Held.Identified)
+}
+
+// heldOnlyBy is HeldOnlyBy with the test of whether a key counts as a copy.
+func (s *State) heldOnlyBy(nodes []string, counts func(Held) bool) map[string][]StolenKey {
 	lost := map[string][]StolenKey{}
 	for _, label := range sorted(s.Keys) {
 		stays := map[string]bool{}
 		for node, held := range s.Keys[label] {
-			for fp := range held.Keys {
-				stays[fp] = stays[fp] || !slices.Contains(nodes, node)
+			for fp, h := range held.Keys {
+				stays[fp] = stays[fp] || !slices.Contains(nodes, node) && counts(h)
 			}
 		}
 		for _, node := range nodes {
 			held := s.Keys[label][node].Keys
 			for _, fp := range sorted(held) {
-				if !stays[fp] {
+				if !stays[fp] || !counts(held[fp]) {
 					lost[node] = append(lost[node], StolenKey{Slot: label, Mode: s.Slots[label].Seats[node].Mode, Key: held[fp]})
 				}
 			}

@@ -162,7 +162,9 @@ func (k Key) Name() string {
 
 // Kind is the key's type with its size, as people say it: "EC P-384", "RSA 2048", "AES 256".
 func (k Key) Kind() string {
-	switch {
+	switch t, foreign := foreignTypes[k.Type]; {
+	case foreign:
+		return t.name
 	case k.Curve != "":
 		return k.Type + " " + k.Curve
 	case k.Bits != 0:

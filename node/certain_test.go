@@ -58,7 +58,7 @@ func TestCoverageInDoubt(t *testing.T) {
 		first, second string // traits
 		want          coverage.Presence
 	}{
-		"both certain": {"k0", "k0", coverage.Present}, "both in doubt": {"k3", "k3", coverage.Present}, "one in doubt": {"k0", "k3", coverage.Unknown}, "an older program": {"k0", "u1", coverage.Present},
+		"both certain": {"k0", "k0", coverage.Present}, "one in doubt": {"k0", "k3", coverage.Unknown}, "an older program": {"k0", "u1", coverage.Present},
 	} {
 		seat := cluster.Seat{State: cluster.Active}
 		inventory := func(traits string) cluster.Inventory {

@@ -211,6 +211,9 @@ func (v coverageView) Filtered() bool { return v.Filter != situation.KeyFilter{}
 
 // AloneWords say where the only copy of the key is.
 func (r coverageRow) AloneWords() string {
+	if len(r.Unverified) > 0 {
+		return "matches by name only"
+	}
 	if len(r.Holders) > 1 {
 		return "one copy on " + words.And(r.Holders)
 	}

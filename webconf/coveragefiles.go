@@ -4,6 +4,7 @@ import (
 	"encoding/csv"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -94,10 +95,7 @@ func writeCoverage(w *csv.Writer, names []string, list []coverage.KeyCoverage) e
 
 // aloneOn is the one node that holds a key, or the nodes that see the one token where it is.
 func aloneOn(k coverage.KeyCoverage) string {
-	if !k.Single() {
-		return ""
-	}
-	return strings.Join(k.Holders, " ")
+	return strings.Join(slices.Concat(k.LastCopies()...), " ")
 }
 
 // inert keeps spreadsheets from taking a label for a formula.

@@ -216,12 +216,15 @@ func keyTable(d coverage.KeyDetails, row func(...any)) {
 	if !d.Escrowed.IsZero() {
 		row("In escrow", "since "+d.Escrowed.Format("2006-01-02 15:04 UTC"))
 	}
-	if d.Single() {
-		with := d.Holders[0]
-		if len(d.Holders) > 1 {
-			with = "the token that " + strings.Join(d.Holders, " and ") + " see"
+	for _, token := range d.LastCopies() {
+		with := token[0]
+		if len(token) > 1 {
+			with = "the token that " + strings.Join(token, " and ") + " see"
 		}
 		row("Only copy", "lost with "+with)
+	}
+	if len(d.Unverified) > 0 {
+		row("Not verified", d.UnverifiedWords())
 	}
 	if acc := d.Accepted; acc != nil {
 		row("Stays", fmt.Sprintf("here only, accepted by %s %s: %s", acc.By, ago(acc.Time), acc.Reason))

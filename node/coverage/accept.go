@@ -7,6 +7,9 @@ func (k KeyCoverage) Lacks() bool {
 	if k.Leaves() {
 		return false
 	}
+	if k.Stays && len(k.Unverified) > 0 { // that never clears up, so it needs a decision like a gap
+		return true
+	}
 	for _, p := range k.Nodes {
 		if p.Gap() {
 			return true

@@ -44,6 +44,8 @@ type KeyCoverage struct {
 	Ways    map[string]WayState  `json:"ways,omitempty"`          // by node where it is missing: what becomes of it, where keys travel by themselves
 	Same    [][]string           `json:"same_token,omitempty"`    // nodes that see one token in the slot, and so have one copy together
 
+	Unverified []string `json:"unverified,omitempty"` // holders whose key matches by name only: see LastCopies
+
 	Deletion *Deletion `json:"deletion,omitempty"` // a program has deleted it on a node, or its certificates, and others are about to follow
 
 	Stays    bool                `json:"stays,omitempty"`    // no package can bring it to other nodes, and nobody can change that
@@ -222,7 +224,7 @@ func (k *KeyCoverage) add(node string, h cluster.Held) {
 // fill says of each node whether it has the key, and if not why and since when.
 func (c *comparison) fill(k *KeyCoverage) {
 	k.Device = c.slot.Sync.Mode == cluster.ByDevice
-	k.Alone = c.same.One(k.Holders) && len(c.state.Nodes) > 1
+	c.countCopies(k)
 	k.Hidden = c.hidden()
 	k.Same = c.groups
 	k.Deletion = DeletionOf(c.state, c.slot.Label, k.Key.Fingerprint)
@@ -329,8 +331,10 @@ func Summarize(list []KeyCoverage) Summary {
 		default:
 			s.Everywhere++
 		}
-		if k.Single() && !k.Leaves() {
-			s.Alone = append(s.Alone, cmp.Or(k.Key.Label, k.Key.ID))
+		if !k.Leaves() {
+			for range k.LastCopies() {
+				s.Alone = append(s.Alone, cmp.Or(k.Key.Label, k.Key.ID))
+			}
 		}
 	}
 	return s

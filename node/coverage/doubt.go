@@ -1,36 +1,110 @@
 package coverage
 
 import (
+	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// doubtTrait is the letter of the trait by which a node says whether it is certain.
-const doubtTrait = "k"
-
 // DoubtOf is what a node has said of a key. Older programs say nothing: they took for certain what the ID told.
 func DoubtOf(h cluster.Held) (d hsm.Doubt, told bool) {
-	for _, part := range strings.Fields(h.Traits) {
-		if value, is := strings.CutPrefix(part, doubtTrait); is {
-			code, err := strconv.Atoi(value)
-			return hsm.Doubt{Code: hsm.DoubtCode(code)}, err == nil
+	code, told := h.Doubt()
+	return hsm.Doubt{Code: hsm.DoubtCode(code)}, told
+}
+
+// Certain reports whether a node has a key beyond doubt, and has said so. What nodes do automatically and cannot undo requires it.
+func Certain(h cluster.Held) bool {
+	_, told := h.Doubt()
+	return told && h.Identified()
+}
+
+// WhyUnidentified explains why a key is not identified, and what to do.
+func WhyUnidentified(h cluster.Held) hsm.Doubt {
+	if d, told := DoubtOf(h); told {
+		return d
+	}
+	return hsm.Doubt{Code: hsm.DoubtNames}
+}
+
+// Shares reports whether another node is known to have the key that a node holds as mine. The fingerprint is enough only if the
+// key is identified on both nodes, or if they see the same token. Everything that counts copies goes by this.
+func (t Tokens) Shares(held map[string]cluster.Inventory, node string, mine cluster.Held, other string) bool {
+	theirs, has := held[other].Keys[mine.Fingerprint]
+	return has && other != node && (t.Same(node, other) || mine.Identified() && theirs.Identified())
+}
+
+// Sharers lists, in order, the other nodes that are known to have the key that a node holds as mine.
+func (t Tokens) Sharers(held map[string]cluster.Inventory, node string, mine cluster.Held) []string {
+	nodes := []string{}
+	for other := range held {
+		if t.Shares(held, node, mine, other) {
+			nodes = append(nodes, other)
 		}
 	}
-	return d, false
+	slices.Sort(nodes)
+	return nodes
 }
 
-// Certain reports whether a node has a key beyond doubt.
-func Certain(h cluster.Held) bool {
-	d, told := DoubtOf(h)
-	return told && d.Code == 0
+// countCopies sets Unverified and Alone.
+func (c *comparison) countCopies(k *KeyCoverage) {
+	if !c.same.One(k.Holders) {
+		for _, node := range k.Holders {
+			if !c.held[node].Keys[k.Key.Fingerprint].Identified() {
+				k.Unverified = append(k.Unverified, node)
+			}
+		}
+	}
+	verified := k.verified()
+	k.Alone = (len(verified) == 0 || c.same.One(verified)) && len(c.state.Nodes) > 1
 }
 
-// doubtful reports whether a node is in doubt about a key that another one has for certain.
-func (c *comparison) doubtful(k *KeyCoverage, node string) bool {
-	d, _ := DoubtOf(c.held[node].Keys[k.Key.Fingerprint])
-	return d.Code != 0 && slices.ContainsFunc(k.Holders, func(other string) bool { return Certain(c.held[other].Keys[k.Key.Fingerprint]) })
+// verified returns the holders that are known to have one and the same key.
+func (k KeyCoverage) verified() []string {
+	if len(k.Unverified) == 0 {
+		return k.Holders
+	}
+	return slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool { return slices.Contains(k.Unverified, node) })
+}
+
+// LastCopies lists the tokens with which the key would be lost, each as the nodes that see it. There are several if only names
+// match: each token may then have a different key.
+func (k KeyCoverage) LastCopies() (tokens [][]string) {
+	if !k.Single() {
+		return nil
+	}
+	if verified := k.verified(); len(verified) > 0 {
+		return [][]string{verified}
+	}
+	for _, node := range k.Holders {
+		i := slices.IndexFunc(tokens, func(token []string) bool {
+			return slices.ContainsFunc(k.Same, func(same []string) bool { return slices.Contains(same, node) && slices.Contains(same, token[0]) })
+		})
+		if i < 0 {
+			i, tokens = len(tokens), append(tokens, nil)
+		}
+		tokens[i] = append(tokens[i], node)
+	}
+	return tokens
+}
+
+// UnverifiedWords says that a match is no copy; it is empty if all holders are known to have the same key.
+func (k KeyCoverage) UnverifiedWords() string {
+	switch len(k.Unverified) {
+	case 0:
+		return ""
+	case len(k.Holders):
+		return fmt.Sprintf("%s have keys that match by name only and may be different keys, so each counts as a last copy", ListOf(k.Unverified))
+	}
+	return fmt.Sprintf("the key on %s matches by name only, so it does not count as a copy", ListOf(k.Unverified))
+}
+
+// unverified is the reason why a key that a node reports does not count as present there.
+func (c *comparison) unverified(k *KeyCoverage, node string) string {
+	d := WhyUnidentified(c.held[node].Keys[k.Key.Fingerprint])
+	if d.Code == hsm.DoubtNames {
+		return fmt.Sprintf("%s has a key with this label and ID, but nothing else identifies it: it may be a different key on each node, so each counts as a last copy", node)
+	}
+	return fmt.Sprintf("%s has a key that may be this one: %s", node, d)
 }

@@ -42,10 +42,10 @@ func Lost(s *cluster.State, name string) Losses {
 				one.Others = append(one.Others, other)
 			}
 		}
-		held := s.Keys[label]
-		for fp := range held[name].Keys {
+		held, same := s.Keys[label], SameTokens(s.Slots[label])
+		for _, h := range held[name].Keys {
 			one.Keys++
-			if !slices.ContainsFunc(one.Others, func(other string) bool { _, has := held[other].Keys[fp]; return has }) {
+			if !slices.ContainsFunc(one.Others, func(other string) bool { return same.Shares(held, name, h, other) }) {
 				one.Alone++
 			}
 		}

@@ -11,7 +11,7 @@ func TestLosses(t *testing.T) {
 	keys := func(fingerprints ...string) cluster.Inventory {
 		i := cluster.Inventory{Keys: map[string]cluster.Held{}}
 		for _, fp := range fingerprints {
-			i.Keys[fp] = cluster.Held{}
+			i.Keys[fp] = cluster.Held{Fingerprint: fp}
 		}
 		return i
 	}

@@ -30,9 +30,8 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 		return SlotDown, fmt.Sprintf("the slot is closed on %s: %s; %s", node, cmp.Or(seat.Reason, string(seat.State)), was)
 	case inv.Reported.IsZero():
 		return Unknown, fmt.Sprintf("%s has not listed its keys yet", node)
-	case has && c.doubtful(k, node):
-		d, _ := DoubtOf(inv.Keys[k.Key.Fingerprint])
-		return Unknown, fmt.Sprintf("%s has a key that may be this one: %s", node, d)
+	case slices.Contains(k.Unverified, node):
+		return Unknown, c.unverified(k, node)
 	case has:
 		return Present, ""
 	}

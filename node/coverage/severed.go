@@ -99,13 +99,13 @@ func severedSlot(s *cluster.State, label, trusting, trusted string) SeveredSlot 
 			one.Ways = append(one.Ways, other)
 		}
 	}
-	held := s.Keys[label]
-	for fp := range held[trusted].Keys {
-		if _, has := held[trusting].Keys[fp]; has {
+	held, same := s.Keys[label], SameTokens(s.Slots[label])
+	for _, h := range held[trusted].Keys {
+		if same.Shares(held, trusted, h, trusting) {
 			continue
 		}
 		one.Lacks++
-		if !slices.ContainsFunc(one.Ways, func(other string) bool { _, has := held[other].Keys[fp]; return has }) {
+		if !slices.ContainsFunc(one.Ways, func(other string) bool { return same.Shares(held, trusted, h, other) }) {
 			one.Only++
 		}
 	}

@@ -71,8 +71,10 @@ func (t *SlotTally) add(k KeyCoverage, part []string, now time.Time) {
 	case k.Stuck():
 		t.Stuck++
 	}
-	if k.Single() && k.Accepted == nil && !k.Leaves() {
-		t.Alone[k.Holders[0]]++
+	if k.Accepted == nil && !k.Leaves() {
+		for _, token := range k.LastCopies() {
+			t.Alone[token[0]]++
+		}
 	}
 	for node, p := range k.Nodes {
 		if on := t.On[node]; on != nil {

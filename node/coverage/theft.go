@@ -45,8 +45,9 @@ func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
 		if !ok {
 			continue
 		}
+		same := SameTokens(s.Slots[label])
 		for _, held := range s.Keys[label][name].Keys {
-			v.Held = append(v.Held, theftKey(s, cluster.StolenKey{Slot: label, Mode: seat.Mode, Key: held}, name))
+			v.Held = append(v.Held, theftKey(s, same, cluster.StolenKey{Slot: label, Mode: seat.Mode, Key: held}, name))
 		}
 	}
 	sortTheft(v.Held)
@@ -72,7 +73,7 @@ func Thefts(s *cluster.State) []Theft {
 		v := Theft{Losses: Losses{Node: r.Node, Keys: r.Held, Slots: []LossesSlot{}, Apps: []string{}}, Protector: r.Protector, Held: []TheftKey{},
 			Since: r.Time, By: r.By, Record: record, Open: r.Open()}
 		for _, k := range r.Keys {
-			v.Held = append(v.Held, theftKey(s, k, r.Node))
+			v.Held = append(v.Held, theftKey(s, nil, k, r.Node)) // it has no token in any slot now
 		}
 		sortTheft(v.Held)
 		list = append(list, v)
@@ -80,13 +81,9 @@ func Thefts(s *cluster.State) []Theft {
 	slices.SortFunc(list, func(a, b Theft) int { return cmp.Or(b.Since.Compare(a.Since), strings.Compare(a.Record, b.Record)) })
 	return list
 }
-func theftKey(s *cluster.State, k cluster.StolenKey, thief string) TheftKey {
-	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: []string{}, Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By}
-	for _, other := range slices.Sorted(maps.Keys(s.Keys[k.Slot])) {
-		if _, has := s.Keys[k.Slot][other].Keys[k.Key.Fingerprint]; has && other != thief {
-			v.Others = append(v.Others, other)
-		}
-	}
+
+func theftKey(s *cluster.State, same Tokens, k cluster.StolenKey, thief string) TheftKey {
+	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: same.Sharers(s.Keys[k.Slot], thief, k.Key), Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By}
 	for _, app := range slices.Sorted(maps.Keys(s.Apps)) {
 		if slices.Contains(s.Apps[app].Slots, k.Slot) {
 			v.Apps = append(v.Apps, app)

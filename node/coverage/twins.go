@@ -51,7 +51,7 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 		mechanisms = binary.BigEndian.AppendUint32(mechanisms, m)
 	}
 	add("m", brief(mechanisms), false)
-	add(doubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
+	add(cluster.DoubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
 	return strings.Join(parts, " ")
 }
 

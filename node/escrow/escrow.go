@@ -118,11 +118,11 @@ func Look(s *cluster.State) View {
 	return v
 }
 
-// Holders are the nodes that have a key in a slot.
+// Holders are the nodes that have a key in a slot. A match by name does not count.
 func Holders(s *cluster.State, slot, fingerprint string) []string {
 	nodes := []string{}
 	for node, inventory := range s.Keys[slot] {
-		if _, has := inventory.Keys[fingerprint]; has {
+		if inventory.Keys[fingerprint].Identified() {
 			nodes = append(nodes, node)
 		}
 	}

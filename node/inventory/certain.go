@@ -26,11 +26,10 @@ func orderable(s *cluster.State, slot, fp string) error {
 		if !has {
 			continue
 		}
-		d, told := coverage.DoubtOf(h)
-		if !told || d.Code == 0 {
+		if h.Identified() {
 			return nil
 		}
-		doubt = acts.Refuse("nothing is destroyed, because %s is not certain which key this is: %s", node, d)
+		doubt = acts.Refuse("nothing is destroyed, because %s is not certain which key this is: %s", node, coverage.WhyUnidentified(h))
 	}
 	return doubt
 }

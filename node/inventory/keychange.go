@@ -87,14 +87,10 @@ func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, finger
 	if name != cmp.Or(h.Label, h.ID) {
 		return acts.Refuse("nothing was removed: the name of the key is %q on %s, not %q", cmp.Or(h.Label, h.ID), k.h.Name(), name)
 	}
-	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[slot])), func(node string) bool {
-		_, has := s.Keys[slot][node].Keys[fingerprint]
-		return !has || node == k.h.Name()
-	})
 	same := coverage.SameTokens(s.Slots[slot])
-	others = same.Without(k.h.Name(), others)
+	others := same.Without(k.h.Name(), same.Sharers(s.Keys[slot], k.h.Name(), h))
 	if len(others) == 0 && !last {
-		return acts.Refuse("%s, so it would be lost for good: confirm that you want this", same.OnlyOn(k.h.Name()))
+		return acts.Refuse("%s, so it would be lost for good: confirm that you want this", onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint))
 	}
 	remove := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
@@ -109,6 +105,18 @@ func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, finger
 	}
 	defer done()
 	return k.changeOne(ctx, slot, remove, fingerprint, (*hsm.Token).DestroyKeys)
+}
+
+// onlyHere says why the key on a node is its last copy.
+func onlyHere(held map[string]cluster.Inventory, same coverage.Tokens, node, fingerprint string) string {
+	alike := slices.DeleteFunc(same.Without(node, slices.Sorted(maps.Keys(held))), func(other string) bool {
+		_, has := held[other].Keys[fingerprint]
+		return !has || other == node
+	})
+	if len(alike) == 0 {
+		return same.OnlyOn(node)
+	}
+	return fmt.Sprintf("the key on %s matches by name only and may be a different key. This one counts as the last copy", coverage.ListOf(alike))
 }
 
 // changeOne does something about one key on this node's token, as an act, and tells the cluster what is there now.

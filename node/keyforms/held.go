@@ -71,12 +71,7 @@ func Fingerprint(k hsm.Key) string {
 
 // Nameprint identifies a key by its names.
 func Nameprint(k hsm.Key) string {
-	names := fmt.Appendf(nil, "keyferry-unidentified\x00%s\x00%s\x00%x\x00%s", k.Class, k.Type, k.ID, k.Label)
-	if k.Twin > 0 {
-		names = fmt.Appendf(names, "\x00%d", k.Twin)
-	}
-	sum := sha256.Sum256(names)
-	return hex.EncodeToString(sum[:])
+	return cluster.Nameprint(string(k.Class), k.Type, hex.EncodeToString(k.ID), k.Label, k.Twin)
 }
 
 // Obstacle is why a key cannot be copied to other nodes, as obstacles.go has it; empty when it can.
@@ -90,6 +85,8 @@ func Obstacle(k hsm.Key) string {
 	switch {
 	case invalid != nil && len(k.Public)+len(k.Check) > 0: // nor can its certificates, so this comes first
 		return acts.Line(coverage.ObstacleFormat + ": " + invalid.Error())
+	case k.Unsupported() != "":
+		return acts.Line(coverage.ObstacleFormat + ": " + k.Unsupported())
 	case !k.Extractable:
 		return coverage.ObstacleExtractable
 	case k.WrapTrusted:

@@ -49,7 +49,8 @@ func leavingOf(state *cluster.State, me string, rec seatRecord) Leaving {
 	slot, held := state.Slots[rec.Slot], state.Keys[rec.Slot]
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true, Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
-	l.Same = coverage.SameToken(slot, me)
+	same := coverage.SameTokens(slot)
+	l.Same = same.Others(me)
 	for name := range slot.Seats {
 		l.Last = l.Last && name == me
 	}
@@ -57,7 +58,7 @@ func leavingOf(state *cluster.State, me string, rec seatRecord) Leaving {
 		name := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
 		if _, ordered := state.Destruction(rec.Slot, fp); ordered {
 			l.Doomed = append(l.Doomed, name)
-		} else if !slices.ContainsFunc(slices.Collect(maps.Keys(held)), func(other string) bool { _, has := held[other].Keys[fp]; return has && other != me }) {
+		} else if len(same.Sharers(held, me, h)) == 0 {
 			l.Alone = append(l.Alone, name)
 		}
 	}

@@ -14,7 +14,7 @@ func TestLostMasterKey(t *testing.T) {
 	if len(list) != 1 || list[0].Severity != Bad || list[0].Text != "No HSM has the master escrow key escrow-2026 any more, so 1 key in escrow cannot be recovered." {
 		t.Errorf("%+v", list)
 	}
-	v.State.Keys["Slot01"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"m": {}}}}
+	v.State.Keys["Slot01"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"m": {Fingerprint: "m"}}}}
 	if list := v.escrowProblems(); len(list) > 0 {
 		t.Errorf("with the key there: %+v", list)
 	}

@@ -239,15 +239,17 @@ func (a AloneOnNode) Named() string {
 func (v *Situation) alone() []AloneOnNode {
 	var list []AloneOnNode
 	for _, k := range v.Coverage {
-		if !k.Single() || k.Stays || k.Accepted != nil || k.Leaves() { // see stuckProblems
+		if k.Stays || k.Accepted != nil || k.Leaves() { // see stuckProblems
 			continue
 		}
-		i := slices.IndexFunc(list, func(a AloneOnNode) bool { return slices.Equal(a.Nodes, k.Holders) })
-		if i < 0 {
-			i = len(list)
-			list = append(list, AloneOnNode{Nodes: k.Holders})
+		for _, token := range k.LastCopies() {
+			i := slices.IndexFunc(list, func(a AloneOnNode) bool { return slices.Equal(a.Nodes, token) })
+			if i < 0 {
+				i = len(list)
+				list = append(list, AloneOnNode{Nodes: token})
+			}
+			list[i].Keys = append(list[i].Keys, KeyName(k.Key))
 		}
-		list[i].Keys = append(list[i].Keys, KeyName(k.Key))
 	}
 	slices.SortFunc(list, func(a, b AloneOnNode) int { return slices.Compare(a.Nodes, b.Nodes) })
 	return list
