@@ -124,10 +124,32 @@ func privateTemplate(keyType uint, token bool, id []byte, label string) []*pkcs1
 func (t *Token) GenerateEC(id []byte, label string) (pkcs11.ObjectHandle, error) {
 	t.bare.mu.Lock()
 	defer t.bare.mu.Unlock()
-	_, key, err := t.bare.ctx.GenerateKeyPair(t.s, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_EC_KEY_PAIR_GEN, nil)},
-		[]*pkcs11.Attribute{attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_EC_PARAMS, p256), attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_LABEL, label), attr(pkcs11.CKA_VERIFY, true)},
-		privateTemplate(pkcs11.CKK_EC, true, id, label)[2:])
+	_, key, err := t.generate(true, id, label)
 	return key, err
+}
+
+// FillEC is GenerateEC for filling a token. It copies the pair from the session, so that SoftHSM writes each file once instead of
+// thirty times.
+func (t *Token) FillEC(id []byte, label string) (key pkcs11.ObjectHandle, err error) {
+	t.bare.mu.Lock()
+	defer t.bare.mu.Unlock()
+	public, private, err := t.generate(false, id, label)
+	if err != nil {
+		return 0, err
+	}
+	for _, h := range []pkcs11.ObjectHandle{public, private} {
+		key, err = t.bare.ctx.CopyObject(t.s, h, []*pkcs11.Attribute{attr(pkcs11.CKA_TOKEN, true)})
+		if err := errors.Join(err, t.bare.ctx.DestroyObject(t.s, h)); err != nil {
+			return 0, err
+		}
+	}
+	return key, nil
+}
+
+func (t *Token) generate(token bool, id []byte, label string) (public, private pkcs11.ObjectHandle, err error) {
+	return t.bare.ctx.GenerateKeyPair(t.s, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_EC_KEY_PAIR_GEN, nil)},
+		[]*pkcs11.Attribute{attr(pkcs11.CKA_TOKEN, token), attr(pkcs11.CKA_EC_PARAMS, p256), attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_LABEL, label), attr(pkcs11.CKA_VERIFY, true)},
+		privateTemplate(pkcs11.CKK_EC, token, id, label)[2:])
 }
 
 // Point is the public key of a P-256 key: 65 bytes.

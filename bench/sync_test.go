@@ -100,12 +100,16 @@ func free(b *testing.B) string {
 	return ln.Addr().String()
 }
 
-// measure runs the floor and the product on fresh tokens, one after the other, and reports both. It returns the slot, and the times
-// of the import.
-func (c *benchCluster) measure(b *testing.B, kind string, n, round int) (slot string, product, floor time.Duration) {
-	b.StopTimer()
-	label := fmt.Sprintf("%s %d/%d", kind, n, round)
-	// Both nodes have a token that the product will use, and one for the floor.
+// A filled slot has keys on node1 and none on node2.
+type filled struct {
+	label   string
+	source  *Token
+	keys    []pkcs11.ObjectHandle
+	keyType uint
+}
+
+// fill creates a slot with n keys. Both nodes get a second token, for the floor.
+func (c *benchCluster) fill(b *testing.B, label, kind string, n int) filled {
 	for _, m := range c.nodes {
 		for _, l := range []string{label, label + " bare"} {
 			if err := m.Slots.Create(b.Context(), console, node.NewSlot{Label: l, Mode: cluster.Manual, Code: []byte(code)}); err != nil {
@@ -114,26 +118,32 @@ func (c *benchCluster) measure(b *testing.B, kind string, n, round int) (slot st
 		}
 	}
 	c.reopen(b)
-	source := c.token(b, 0, label)
-	keys, keyType := c.makeKeys(b, source, kind, n)
+	f := filled{label: label, source: c.token(b, 0, label)}
+	f.keys, f.keyType = c.makeKeys(b, f.source, kind, n)
+	return f
+}
+
+// wrap is the floor of an export.
+func (f filled) wrap(b *testing.B) ([][]byte, time.Duration) {
 	began := time.Now()
-	blobs, err := source.Wrap(keys)
+	blobs, err := f.source.Wrap(f.keys)
 	if err != nil {
 		b.Fatal(err)
 	}
-	floorExport := time.Since(began)
-	target := c.token(b, 1, label+" bare")
-	began = time.Now()
-	if err := target.Unwrap(blobs, keyType); err != nil {
-		b.Fatal(err)
-	}
-	floorImport := time.Since(began)
+	return blobs, time.Since(began)
+}
 
-	c.settle(b, label, n)
-	began = time.Now()
-	build := c.finish(b, c.nodes[0])(c.nodes[0].Sync.Build(b.Context(), console, label, []string{"node2"}))
-	export := time.Since(began)
-	s, err := c.nodes[0].Sync.Get(build.Result)
+// export creates a package with all keys for node2, and returns its digest.
+func (c *benchCluster) export(b *testing.B, f filled) (string, time.Duration) {
+	c.settle(b, f.label, len(f.keys))
+	began := time.Now()
+	build := c.finish(b, c.nodes[0])(c.nodes[0].Sync.Build(b.Context(), console, f.label, []string{"node2"}))
+	return build.Result, time.Since(began)
+}
+
+// deliver imports a package with n keys on node2, and returns the size of its file.
+func (c *benchCluster) deliver(b *testing.B, digest string, n int) (int64, time.Duration) {
+	s, err := c.nodes[0].Sync.Get(digest)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -142,20 +152,34 @@ func (c *benchCluster) measure(b *testing.B, kind string, n, round int) (slot st
 		b.Fatal(err)
 	}
 	defer f.Close()
-	began = time.Now()
+	began := time.Now()
 	staged, err := c.nodes[1].Sync.Stage(b.Context(), console, f)
 	if err != nil {
 		b.Fatal(err)
 	}
 	imported := c.finish(b, c.nodes[1])(c.nodes[1].Sync.Import(b.Context(), console, staged.SHA256))
 	took := time.Since(began)
-	size, err := f.Stat()
-	if err != nil {
-		b.Fatal(err)
-	}
 	if r := imported.Report; r.Imported != n || !r.Receipt {
 		b.Fatalf("%d of %d keys were imported, receipt %v", r.Imported, n, r.Receipt)
 	}
+	return s.Size, took
+}
+
+// measure runs the floor and the product on fresh tokens, one after the other, and reports both. It returns the slot, and the times
+// of the import.
+func (c *benchCluster) measure(b *testing.B, kind string, n, round int) (slot string, product, floor time.Duration) {
+	b.StopTimer()
+	f := c.fill(b, fmt.Sprintf("%s %d/%d", kind, n, round), kind, n)
+	blobs, floorExport := f.wrap(b)
+	target := c.token(b, 1, f.label+" bare")
+	began := time.Now()
+	if err := target.Unwrap(blobs, f.keyType); err != nil {
+		b.Fatal(err)
+	}
+	floorImport := time.Since(began)
+
+	digest, export := c.export(b, f)
+	size, took := c.deliver(b, digest, n)
 	per := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 / float64(n) }
 	b.ReportMetric(0, "ns/op") // means nothing here
 	b.ReportMetric(per(floorExport), "ms/key-C_WrapKey")
@@ -164,8 +188,8 @@ func (c *benchCluster) measure(b *testing.B, kind string, n, round int) (slot st
 	b.ReportMetric(per(floorImport), "ms/key-C_UnwrapKey")
 	b.ReportMetric(per(took), "ms/key-import")
 	b.ReportMetric(float64(took)/float64(floorImport), "ratio-import")
-	b.ReportMetric(float64(size.Size())/float64(n), "B/key-file")
-	return label, took, floorImport
+	b.ReportMetric(float64(size)/float64(n), "B/key-file")
+	return f.label, took, floorImport
 }
 
 // reopen makes the bare programs see tokens that were made after they loaded SoftHSM.
@@ -230,7 +254,7 @@ func (c *benchCluster) makeKeys(b *testing.B, t *Token, kind string, n int) (key
 		if rsaKeys != nil {
 			k, err = t.CreateRSA(rsaKeys[i], id, label)
 		} else {
-			k, err = t.GenerateEC(id, label)
+			k, err = t.FillEC(id, label)
 		}
 		if err != nil {
 			b.Fatal(err)
