@@ -53,6 +53,9 @@ const (
 	// much longer than a request may wait, and bounds what is remembered.
 	senderWindow = uint64(time.Minute)
 
+	// protocolSenders is the first protocol whose commands all later programs encode to the same bytes.
+	protocolSenders = 3
+
 	// maxForged bounds what is remembered of false commands. The first ones say enough.
 	maxForged = 100
 )
@@ -114,8 +117,8 @@ func (s *sender) sent(e *entry) (number uint64, ok bool) {
 	return number, hmac.Equal([]byte(e.Meta.Request), []byte(s.id(number, e.Kind, e.Meta.Actor, e.Data)))
 }
 
-// look checks an entry that is about to be applied to state. Only while all members speak this program's protocol: another
-// program could encode a command in another way.
+// look checks an entry that is about to be applied to state. Only from protocolSenders on: an older leader
+// could encode a command in another way.
 func (s *sender) look(state *State, index uint64, e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +131,7 @@ func (s *sender) look(state *State, index uint64, e *entry) {
 		s.remember(number)
 		return
 	}
-	if e.Meta.Node != s.node || s.node == "" || state.Protocol() < Protocol || len(s.forged) >= maxForged {
+	if e.Meta.Node != s.node || s.node == "" || state.Protocol() < protocolSenders || len(s.forged) >= maxForged {
 		return
 	}
 	if e.Meta.Request == "" && state.Nodes[s.node].Status != Connected { // a new node does not know yet whether the others take ids

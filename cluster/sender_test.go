@@ -9,8 +9,16 @@ import (
 )
 
 // A leader that was taken over can write that another node sent a command. That node notices.
-func TestLeaderCannotSpeakUnnoticed(t *testing.T) {
+func TestLeaderCannotSpeakUnnoticed(t *testing.T) { leaderCannotSpeakUnnoticed(t, Protocol) }
+
+// It also notices while the cluster still speaks an older protocol.
+func TestLeaderCannotSpeakUnnoticedDuringUpgrade(t *testing.T) {
+	leaderCannotSpeakUnnoticed(t, protocolSenders)
+}
+
+func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
 	inWorld(t, func(t *testing.T, w *world) {
+		w.protocol = protocol
 		w.grow(3)
 		leader, other := w.leader(), w.follower()
 		if _, err := other.Apply(t.Context(), putApp("sent"), console); err != nil {
