@@ -24,8 +24,8 @@ import (
 
 // TestMain makes the test binary the program itself when it is called like it, so that the demo's
 // daemons and their workers are real processes of the code under test. "serve-until FILE" is a daemon
-// that ends itself with SIGKILL at the steps that a test names meanwhile; "serve-older FILE" one that takes part as the
-// program of the second protocol.
+// that ends itself with SIGKILL at the steps that a test names meanwhile; "serve-older PROTOCOL FILE" one that takes part as an
+// older program; "serve-at TIME FILE" one with another clock.
 func TestMain(m *testing.M) {
 	if hsmtest.RunForeign() {
 		return
@@ -41,8 +41,10 @@ func TestMain(m *testing.M) {
 		err = serveAs(os.Args[2], func(c *node.Config) {
 			c.Fault, c.Write, c.SnapshotEvery = holdAt(os.Args[2]), failAt(os.Args[2], c.Dir), 300*time.Millisecond
 		})
-	case len(os.Args) == 3 && os.Args[1] == "serve-older":
-		err = serveAs(os.Args[2], func(c *node.Config) { c.Protocol, c.Version = 2, "older" })
+	case len(os.Args) == 4 && os.Args[1] == "serve-older":
+		err = serveOlder(os.Args[2], os.Args[3])
+	case len(os.Args) == 4 && os.Args[1] == "serve-at":
+		err = serveAt(os.Args[2], os.Args[3])
 	default:
 		err = newApp(os.Stdin, os.Stdout, os.Stderr).run(context.Background(), os.Args[1:])
 	}

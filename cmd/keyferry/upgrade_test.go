@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -34,20 +35,52 @@ type upgrade struct {
 	makers       []*hsmtest.Foreign
 	apps         int
 	keys         []string
+	certified    certifiedKey
 }
 
-// TestUpgrade goes by docs/guides/upgrade.md, while programs make keys and people change things. The older program is this
-// one as it would speak the second protocol. With a real older one, as "make upgrade-test" has it, more is tried: what takes
+// serveOlder runs a daemon that stands in for an older program: it speaks that protocol.
+func serveOlder(protocol, conf string) error {
+	number, err := strconv.Atoi(protocol)
+	if err != nil {
+		return err
+	}
+	return serveAs(conf, func(c *node.Config) { c.Protocol, c.Version = number, "older" })
+}
+
+// TestUpgrade follows docs/guides/upgrade.md, while programs create keys and people change things. The older program is this
+// one in each released protocol. With a real older one, as "make upgrade-test" has it, more is tried: what takes
 // long, and what package cluster tests in virtual time.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	u := newUpgrade(t)
+	if old := os.Getenv("KEYFERRY_OLD"); old != "" {
+		newUpgrade(t, program{old, "serve", "--config"}).test(true)
+		return
+	}
+	for protocol := 2; protocol < cluster.Protocol; protocol++ {
+		t.Run(fmt.Sprint("from protocol ", protocol), func(t *testing.T) {
+			t.Parallel()
+			newUpgrade(t, program{os.Args[0], "serve-older", strconv.Itoa(protocol)}).test(false)
+		})
+	}
+}
+
+func (u *upgrade) test(long bool) {
 	u.works("on the older program")
+	u.certify()
+	from := u.stopped(0).Protocol()
 	u.replace(0, u.newer)
 	u.works("with one newer node")
+	if from >= 3 { // names follow, and there are backups
+		u.follows("with one newer node", 0, 1)
+		u.follows("with one newer node", 1, 0)
+		u.backsUp()
+	} else {
+		u.renewEverywhere(0)
+		u.renewEverywhere(1)
+		u.refused()
+	}
 	u.must(0, "", "cluster", "compare")
-	u.refused()
-	if os.Getenv("KEYFERRY_OLD") != "" {
+	if long {
 		u.lead(0)
 		u.works("led by the newer program")
 		u.behind(2)
@@ -59,18 +92,21 @@ func TestUpgrade(t *testing.T) {
 	u.replace(1, u.newer)
 	u.replace(2, u.newer)
 	u.works("on the newer program")
+	u.agree("after the upgrade")
+	u.follows("on the newer program", 2, 0)
 	u.must(0, "", "cluster", "compare")
 	u.must(0, "", "slots", "policy", demoCA, "--data", "on")
+	u.noAlerts()
+	if got := u.stopped(0).Protocol(); got != cluster.Protocol {
+		u.t.Fatalf("the upgraded cluster speaks protocol %d", got)
+	}
 	u.noWayBack()
 }
 
-func newUpgrade(t *testing.T) *upgrade {
+func newUpgrade(t *testing.T, older program) *upgrade {
 	hsmtest.SoftHSMLibrary(t)
-	u := &upgrade{t: t, newer: program{os.Args[0], "serve", "--config"}, older: program{os.Args[0], "serve-older"},
+	u := &upgrade{t: t, newer: program{os.Args[0], "serve", "--config"}, older: older,
 		demo: &demo{dir: t.TempDir(), base: hsmtest.Ports(t, 2*demoNodes), sync: cluster.Automatic, out: io.Discard}}
-	if old := os.Getenv("KEYFERRY_OLD"); old != "" {
-		u.older = program{old, "serve", "--config"}
-	}
 	t.Cleanup(func() {
 		u.stop()
 		for _, n := range u.nodes {
@@ -156,6 +192,24 @@ func (u *upgrade) works(when string) {
 		}
 	}
 	u.t.Logf("%s: all nodes have %d keys and %d applications, after %v", when, len(u.keys), u.apps, time.Since(began).Round(time.Millisecond))
+}
+
+// stopped stops a node, and returns the state in its data directory.
+func (u *upgrade) stopped(i int) *cluster.State {
+	u.t.Helper()
+	u.end(u.nodes[i])
+	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(u.nodes[i].conf.DataDir, "cluster")})
+	u.done(err)
+	defer c.Close()
+	return c.State()
+}
+
+// noAlerts checks that no node took a command of another version for a forged one.
+func (u *upgrade) noAlerts() {
+	u.t.Helper()
+	if out := u.must(0, "", "audit", "--act", cluster.NoteForged, "-o", "json"); strings.Contains(out, cluster.NoteForged) {
+		u.t.Errorf("the audit log has alerts:\n%s", out)
+	}
 }
 
 // missing says what a node does not know of that was made.

@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// protocol3 has files that a released program wrote. See its README.md.
+const protocol3 = "../testdata/protocol3"
+
+// openReleased unpacks an archive of protocol3, and opens the cluster state in one of its directories.
+func openReleased(t *testing.T, archive, within string) *Cluster {
+	t.Helper()
+	dir := t.TempDir()
+	if out, err := exec.Command("tar", "-xzf", filepath.Join(protocol3, archive), "-C", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	c, err := Open(Config{Dir: filepath.Join(dir, within), noSync: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// The log gives the same State as in the program that wrote it, to the last byte. Otherwise nodes would differ during an upgrade.
+func TestReleasedLog(t *testing.T) {
+	var facts struct {
+		Log struct {
+			Index uint64
+			Hash  string
+		}
+	}
+	text, err := os.ReadFile(filepath.Join(protocol3, "facts.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal(text, &facts); err != nil {
+		t.Fatal(err)
+	}
+	c := openReleased(t, "log.tar.gz", ".")
+	s := c.State()
+	if s.Protocol() != 3 || s.Index != facts.Log.Index || s.Hash() != facts.Log.Hash {
+		t.Errorf("protocol %d, entry %d, hash %s; want 3 and %+v", s.Protocol(), s.Index, s.Hash(), facts.Log)
+	}
+	checkChain(t, s)
+
+	names, renamed, renewed := map[string]string{}, false, false
+	for i := uint64(1); i <= s.Index; i++ {
+		var l raft.Log
+		if err := c.store.GetLog(i, &l); err != nil {
+			t.Fatal(err)
+		}
+		if l.Type != raft.LogCommand {
+			continue
+		}
+		e, err := decodeEntry(l.Data)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// The id of a request covers these bytes, and the leader encodes them again: see protocolSenders.
+		if data, err := json.Marshal(e.command); err != nil || !bytes.Equal(data, e.Data) {
+			t.Errorf("entry %d is now encoded as\n%s\nand was\n%s (%v)", i, data, e.Data, err)
+		}
+		if need := protocol(e.command); need > 3 {
+			t.Errorf("entry %d, %s, now needs protocol %d", i, e.Kind, need)
+		}
+		if report, ok := e.command.(*ReportKeys); ok {
+			for _, h := range report.Put {
+				before, known := names[h.Fingerprint]
+				renamed = renamed || known && before != h.Label
+				names[h.Fingerprint] = h.Label
+			}
+		}
+	}
+	for _, h := range s.Keys["demo-ca"]["node1"].Keys {
+		renewed = renewed || len(h.CertsGone) > 0
+	}
+	if !renamed || !renewed {
+		t.Errorf("the log reports a rename: %v, a renewal: %v", renamed, renewed)
+	}
+}
+
+// The snapshot is read without loss and written again as it was, and the log continues from it.
+func TestReleasedSnapshot(t *testing.T) {
+	c := openReleased(t, "node.tar.gz", "data/cluster")
+	files, err := filepath.Glob(filepath.Join(c.cfg.Dir, "snapshots", "*", "state.bin"))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("snapshots: %v, %v", files, err)
+	}
+	want, err := os.ReadFile(files[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := decodeState(bytes.NewReader(want))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got bytes.Buffer
+	if err := s.encode(&got); err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Equal(got.Bytes(), want) {
+		t.Errorf("the snapshot is now\n%s\nand was\n%s", &got, want)
+	}
+	now := c.State()
+	if _, later := now.Apps["later"]; !later || now.Index <= s.Index || now.Protocol() != 3 {
+		t.Errorf("after the snapshot at entry %d: entry %d, protocol %d, applications %v", s.Index, now.Index, now.Protocol(), sorted(now.Apps))
+	}
+	checkChain(t, now)
+}

@@ -1,0 +1,207 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"crypto"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// protocol3 has files that a released program wrote. See its README.md.
+const protocol3 = "../../testdata/protocol3"
+
+// releasedFacts is what that program reported about them.
+type releasedFacts struct {
+	Time                     string
+	Password, Code, Recovery string
+	Keys                     []releasedKey
+	Certificates             map[string][]byte // by the label of their key
+}
+
+type releasedKey struct{ Slot, Label, ID, Fingerprint string }
+
+// A releasedNode is a daemon whose clock begins when the files were written.
+type releasedNode struct {
+	*loneNode
+	releasedFacts
+	soft hsm.Config
+}
+
+// serveAt runs a daemon whose clock begins at a time.
+func serveAt(begin, conf string) error {
+	at, err := time.Parse(time.RFC3339, begin)
+	if err != nil {
+		return err
+	}
+	shift := time.Until(at)
+	return serveAs(conf, func(c *node.Config) { c.Now = func() time.Time { return time.Now().Add(shift) } })
+}
+
+// startReleased runs a daemon on dir/data and dir/tokens.
+func startReleased(t *testing.T, dir, name string) *releasedNode {
+	t.Helper()
+	n := &releasedNode{soft: hsmtest.SoftHSM(t, dir)}
+	text, err := os.ReadFile(filepath.Join(protocol3, "facts.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal(text, &n.releasedFacts); err != nil {
+		t.Fatal(err)
+	}
+	n.loneNode = configured(t, dir, name, n.soft, func(*config, int) {})
+	n.daemon = startDaemon(t, "serve-at", n.Time, n.conf)
+	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
+	return n
+}
+
+// The data directory opens with its stored codes, keys, accounts and audit log, and the node continues in the current protocol.
+func TestReleasedNode(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if out, err := exec.Command(hsmtest.Tool(t, "tar"), "-xzf", filepath.Join(protocol3, "node.tar.gz"), "--no-same-owner", "-C", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	n := startReleased(t, dir, "node1")
+	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == cluster.Active })
+	n.must(n.Code+"\n", "slots", "activate", demoCA)
+	n.must("", "keys", "create", demoCA, "--label", "new", "--no-certificate") // the token was listed after this
+	n.wait("the new key is listed", func() bool { return n.slot(demoCA).Keys == len(n.Keys) })
+	n.must("", "keys", "remove", demoCA, "new", "--confirm", "new", "--last-copy")
+	n.checkKeys("node1", n.Keys)
+	n.checkState()
+	exported := filepath.Join(protocol3, "audit.jsonl")
+	n.must("", "audit", "verify", exported, "--owner", filepath.Join(dir, "data", "owner.pem"))
+
+	n.daemon.stop()
+	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(dir, "data", "cluster")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if got := c.State().Protocol(); got != cluster.Protocol {
+		t.Errorf("the cluster speaks protocol %d", got)
+	}
+}
+
+// The backup restores the cluster on a new machine, and all keys that could leave their token.
+func TestReleasedBackup(t *testing.T) {
+	t.Parallel()
+	n, file := startReleased(t, t.TempDir(), "node5"), filepath.Join(protocol3, "backup.tar")
+	n.must("", "backup", "verify", file)
+	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", demoUser, "--yes")
+	n.must(n.Code+"\n", "slots", "create", demoCA, "--mode", "manual")
+	n.must("", "slots", "create", demoAuto)
+	n.must(n.Recovery+"\n", "backup", "restore", file, "--all-slots")
+	n.checkKeys("node5", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Label == "local" }))
+	n.checkState()
+}
+
+// checkKeys compares coverage with the keys, and has those with a certificate sign for it.
+func (n *releasedNode) checkKeys(name string, want []releasedKey) {
+	t := n.t
+	t.Helper()
+	var got []releasedKey
+	if !await.Within(time.Minute, func() bool {
+		var list []coverage.KeyCoverage
+		if err := json.Unmarshal([]byte(n.must("", "coverage", "-o", "json")), &list); err != nil {
+			t.Fatal(err)
+		}
+		got = nil
+		for _, k := range list {
+			if k.Nodes[name] == node.Present {
+				got = append(got, releasedKey{k.Slot, k.Key.Label, k.Key.ID, k.Key.Fingerprint})
+			}
+		}
+		slices.SortFunc(got, func(a, b releasedKey) int { return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label)) })
+		return slices.Equal(got, want)
+	}) {
+		t.Fatalf("present: %+v\nwant: %+v", got, want)
+	}
+	token := hsmtest.Start(t, n.soft).Token(n.slot(demoCA).Serial)
+	if err := token.Login(t.Context(), []byte(n.Code), false); err != nil {
+		t.Fatal(err)
+	}
+	objects, err := token.Objects(t.Context(), 0, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for label, der := range n.Certificates {
+		i := slices.IndexFunc(objects.Keys, func(k hsm.Key) bool { return k.Label == label })
+		if i < 0 {
+			t.Fatalf("the token has no key %s", label)
+		}
+		key := objects.Keys[i]
+		if !slices.ContainsFunc(objects.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, der) && bytes.Equal(c.ID, key.ID) }) {
+			t.Errorf("the token lacks the certificate of %s, ID %s", label, hex.EncodeToString(key.ID))
+		}
+		if err := signsForCertificate(token, key, der); err != nil {
+			t.Errorf("%s: %v", label, err)
+		}
+	}
+}
+
+// signsForCertificate has a key sign, and verifies that with a certificate.
+func signsForCertificate(token *hsm.Token, key hsm.Key, der []byte) error {
+	certificate, err := x509.ParseCertificate(der)
+	if err != nil {
+		return err
+	}
+	signer, err := token.Signer(key)
+	if err != nil {
+		return err
+	}
+	signature, err := crypto.SignMessage(signer, rand.Reader, der, crypto.SHA256)
+	if err != nil {
+		return err
+	}
+	algorithm := x509.ECDSAWithSHA256
+	if key.Type == "RSA" {
+		algorithm = x509.SHA256WithRSA
+	}
+	return certificate.CheckSignature(algorithm, der, signature)
+}
+
+// checkState looks for the accounts and applications, and for the audit log up to the backup.
+func (n *releasedNode) checkState() {
+	t := n.t
+	t.Helper()
+	if out := n.must("", "people"); !strings.Contains(out, "anna") || !strings.Contains(out, demoUser) {
+		t.Errorf("people:\n%s", out)
+	}
+	n.must("", "apps", "show", "ca")
+	exported, err := os.ReadFile(filepath.Join(protocol3, "audit.jsonl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var entries []cluster.Entry
+	if err := json.Unmarshal([]byte(n.must("", "audit", "--limit", "1000", "-o", "json")), &entries); err != nil {
+		t.Fatal(err)
+	}
+	slices.Reverse(entries)
+	end := slices.IndexFunc(entries, func(e cluster.Entry) bool { return e.Act == "backup.code" })
+	if end < 0 || entries[0].Seq != 1 || !bytes.Contains(exported, []byte(entries[end].Hash)) {
+		t.Fatalf("the audit log of %d entries does not lead to the exported entry for the recovery code (%d)", len(entries), end)
+	}
+	for i, e := range entries[1:] {
+		if e.Hash != e.Chained(entries[i].Hash) {
+			t.Fatalf("audit entry %d does not follow the one before", e.Seq)
+		}
+	}
+}
