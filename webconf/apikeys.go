@@ -48,8 +48,20 @@ func (c *call) changeKey(change func(ctx context.Context, slot, fingerprint stri
 	return done, nil
 }
 
-// apiReady answers once a key is on enough nodes or the wait is over, whichever is sooner.
-func apiReady(c *call) (r coverage.Readiness, err error) {
+// apiReady answers once the keys are on enough nodes or the wait is over, whichever is sooner. The answer for one key
+// is that key's alone.
+func apiReady(c *call) error {
+	all, err := waitForKeys(c)
+	switch {
+	case err != nil:
+		return err
+	case len(all.Keys) == 1:
+		return c.JSON(http.StatusOK, all.Keys[0])
+	}
+	return c.JSON(http.StatusOK, all)
+}
+
+func waitForKeys(c *call) (r coverage.Readinesses, err error) {
 	nodes, err := optionalNumber(c.QueryParam("nodes"))
 	if err != nil {
 		return r, err
@@ -58,12 +70,16 @@ func apiReady(c *call) (r coverage.Readiness, err error) {
 	if err != nil {
 		return r, err
 	}
+	keys, err := coverage.WantedKeys(c.Param("label"), c.QueryParams()["label"], c.QueryParams()["id"], int(min(nodes, 1e6)))
+	if err != nil {
+		return r, err
+	}
 	wait := min(time.Duration(min(seconds, 3600))*time.Second, maxWait)
 	c.patience(wait + lookTime)
 	ctx, cancel := context.WithCancel(c.Request().Context())
 	defer cancel()
 	defer context.AfterFunc(c.srv.running, cancel)()
-	r, err = c.m.Keys.Ready(ctx, coverage.Wanted{Slot: c.Param("label"), Label: c.QueryParam("label"), ID: c.QueryParam("id"), Nodes: int(min(nodes, 1e6))}, wait)
+	r, err = c.m.Keys.AllReady(ctx, keys, wait)
 	if errors.Is(err, context.Canceled) && c.srv.running.Err() != nil {
 		err = &spoken{http.StatusServiceUnavailable, "unavailable", errors.New("this node is shutting down: try again when it is running")}
 	}

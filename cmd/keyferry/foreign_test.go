@@ -154,6 +154,7 @@ func foreignKey(t *testing.T, d *testDemo) {
 	if err := json.Unmarshal([]byte(d.must(t, 2, "", "wait", "--slot", d.Slots[0].Label, "--label", "foreign", "--id", "F0", "-o", "json")), &ready); err != nil || !ready.Ready || ready.Wanted != 3 || len(ready.Nodes) != 3 {
 		t.Errorf("waited for: %+v, %v", ready, err)
 	}
+	waitForSeveral(t, d)
 	out := d.must(t, 1, "", "sync", "import", file, "-o", "json") // once more: nothing to do
 	var r acts.ImportReport
 	if err := json.Unmarshal([]byte(out), &r); err != nil || r.There == 0 || r.Imported != 0 {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,30 +15,42 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// notReady is the exit status of a wait that ended before the key was on enough nodes.
+// notReady is the exit status of a wait that ended before the keys were on enough nodes.
 const notReady = 3
 
 // waitTurn is how long one request waits; the daemon takes up to a minute.
 const waitTurn = 30 * time.Second
 
 func (a *app) waitCommand() *cobra.Command {
-	var slot, label, id string
+	var slot string
+	var labels, ids []string
 	var nodes int
 	var timeout time.Duration
 	c := &cobra.Command{
-		Use:   "wait --slot LABEL {--label TEXT | --id HEX}",
-		Short: "Wait until a key can be used on several nodes",
-		Long: `Wait until a key is on enough nodes and its slot is open there. So an application does not use a
-key that could be lost with a single node. The key need not exist yet.
+		Use:   "wait --slot LABEL {--label TEXT | --id HEX}...",
+		Short: "Wait until keys can be used on several nodes",
+		Long: `Wait until keys are on enough nodes and their slot is open there. So an application does not use a
+key that could be lost with a single node. The keys need not exist yet.
+
+For several keys, repeat --label or --id. If you give both, the first label belongs to the first ID,
+and so on. Only nodes that have all keys count.
 
 Exit status:
-  0  the key is ready
-  3  the time is over; standard error says which nodes lack the key, and why
-  1  the slot does not exist, or several keys have this name`,
-		Example: "  keyferry wait --slot ca --label signKey --nodes 2 --timeout 30s && systemctl start ca",
-		Args:    cobra.NoArgs,
+  0  the keys are ready
+  3  the time is over; standard error says which nodes lack which key, and why
+  1  the slot does not exist, or several keys have the same name`,
+		Example: `  keyferry wait --slot ca --label signKey --nodes 2 --timeout 30s && systemctl start ca
+  keyferry wait --slot ca --label signKey --label defaultKey --label testKey`,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if slot == "" || label == "" && id == "" {
+			for i := range ids {
+				ids[i] = strings.ToLower(ids[i])
+			}
+			keys, err := coverage.WantedKeys(slot, labels, ids, nodes)
+			if err != nil {
+				return err
+			}
+			if slot == "" || slices.ContainsFunc(keys, func(w coverage.Wanted) bool { return w.Label == "" && w.ID == "" }) {
 				return errors.New("name the key with --slot, and --label or --id or both")
 			}
 			if nodes < 0 || c.Flags().Changed("nodes") && nodes == 0 {
@@ -46,43 +59,80 @@ Exit status:
 			if timeout < 0 {
 				return errors.New("--timeout cannot be negative")
 			}
-			q := url.Values{"label": {label}, "id": {strings.ToLower(id)}, "nodes": {strconv.Itoa(nodes)}}
-			r, err := a.waitReady(c.Context(), "/slots/"+segment(slot)+"/keys/ready", q, timeout)
-			if err != nil {
-				return err
+			path, q := "/slots/"+segment(slot)+"/keys/ready", url.Values{"label": labels, "id": ids, "nodes": {strconv.Itoa(nodes)}}
+			if len(keys) == 1 {
+				return a.waitForOne(c.Context(), path, q, timeout)
 			}
-			if err := a.print(r, func(row func(...any)) { readyTable(r, row) }); err != nil {
-				return err
-			}
-			if !r.Ready {
-				return &exitError{notReady, errors.New(lackWords(r, timeout))}
-			}
-			return nil
+			return a.waitForAll(c.Context(), path, q, keys, timeout)
 		},
 	}
 	c.Flags().StringVar(&slot, "slot", "", "`label` of the slot")
-	c.Flags().StringVar(&label, "label", "", "`label` of the key (CKA_LABEL)")
-	c.Flags().StringVar(&id, "id", "", "`ID` of the key (CKA_ID), hexadecimal")
+	c.Flags().StringArrayVar(&labels, "label", nil, "`label` of a key (CKA_LABEL); can be repeated")
+	c.Flags().StringArrayVar(&ids, "id", nil, "`ID` of a key (CKA_ID), hexadecimal; can be repeated")
 	c.Flags().IntVar(&nodes, "nodes", 0, "on how `many` nodes (default: as the policy of the slot says, or all)")
 	c.Flags().DurationVar(&timeout, "timeout", time.Minute, "how `long` to wait; 0: check once")
 	return a.dataFlag(c)
 }
 
-// waitReady asks again until the key is ready or the time is over.
-func (a *app) waitReady(ctx context.Context, path string, q url.Values, timeout time.Duration) (coverage.Readiness, error) {
-	cl, until := a.client(), time.Now().Add(timeout)
+func (a *app) waitForOne(ctx context.Context, path string, q url.Values, timeout time.Duration) error {
+	r, err := askUntil(ctx, a.client(), path, q, timeout, func(r coverage.Readiness) bool { return r.Ready })
+	if err != nil {
+		return err
+	}
+	if err := a.print(r, func(row func(...any)) {
+		row("NODE", "KEY", "")
+		readyRows(r, row)
+	}); err != nil || r.Ready {
+		return err
+	}
+	return &exitError{notReady, errors.New(lackWords(r, timeout))}
+}
+
+func (a *app) waitForAll(ctx context.Context, path string, q url.Values, keys []coverage.Wanted, timeout time.Duration) error {
+	all, err := askUntil(ctx, a.client(), path, q, timeout, func(all coverage.Readinesses) bool { return all.Ready })
+	if err != nil {
+		return err
+	}
+	if len(all.Keys) != len(keys) { // it has answered for the first key only
+		return errors.New("the daemon is older than this program and waits for one key at a time: restart the daemon, or name one key")
+	}
+	name := func(i int) string { return cmp.Or(keys[i].Label, keys[i].ID) }
+	if err := a.print(all, func(row func(...any)) {
+		row("KEY", "NODE", "STATE", "")
+		for i, r := range all.Keys {
+			readyRows(r, func(cells ...any) { row(append([]any{name(i)}, cells...)...) })
+		}
+	}); err != nil || all.Ready {
+		return err
+	}
+	var lacks []string
+	for i, r := range all.Keys {
+		if r.Key.Fingerprint == "" {
+			lacks = append(lacks, name(i)+": no node has reported such a key")
+			continue
+		}
+		for _, l := range r.Missing {
+			lacks = append(lacks, name(i)+" on "+l.Node+": "+l.Reason)
+		}
+	}
+	return &exitError{notReady, errors.New(printable(fmt.Sprintf("after %s, the %d keys are together on %d of the required %s. %s",
+		timeout, len(keys), len(all.Nodes), count(all.Wanted, "node"), strings.Join(lacks, "; "))))}
+}
+
+// askUntil asks again until the answer is ready or the time is over.
+func askUntil[T any](ctx context.Context, cl *client, path string, q url.Values, timeout time.Duration, ready func(T) bool) (T, error) {
+	until := time.Now().Add(timeout)
 	for {
 		turn := min(max(0, time.Until(until)), waitTurn)
 		q.Set("wait", strconv.Itoa(int((turn+time.Second-1)/time.Second))) // the daemon counts in seconds
-		r, err := get[coverage.Readiness](ctx, cl, path+"?"+q.Encode())
-		if err != nil || r.Ready || time.Until(until) <= 0 {
+		r, err := get[T](ctx, cl, path+"?"+q.Encode())
+		if err != nil || ready(r) || time.Until(until) <= 0 {
 			return r, err
 		}
 	}
 }
 
-func readyTable(r coverage.Readiness, row func(...any)) {
-	row("NODE", "KEY", "")
+func readyRows(r coverage.Readiness, row func(...any)) {
 	for _, n := range r.Nodes {
 		row(n, "present", "")
 	}

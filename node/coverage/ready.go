@@ -30,6 +30,15 @@ type Readiness struct {
 	Missing []Lack   `json:"missing"` // the others of the slot
 }
 
+// Readinesses is on which nodes several keys can be used. It is ready when each key is, on the same nodes.
+type Readinesses struct {
+	Slot   string      `json:"slot"`
+	Ready  bool        `json:"ready"`
+	Wanted int         `json:"wanted"` // nodes that must have all keys
+	Nodes  []string    `json:"nodes"`  // of the slot, that have all keys
+	Keys   []Readiness `json:"keys"`   // in the order of the request
+}
+
 // A Lack is a node that cannot use a key.
 type Lack struct {
 	Node   string    `json:"node"`
@@ -41,6 +50,8 @@ type Lack struct {
 const (
 	// MaxWaiters is how many can wait at a time: an application server has one for each key it is about to use.
 	MaxWaiters = 64
+	// MaxWanted is how many keys one request can wait for.
+	MaxWanted = 100
 	// WaitShare bounds what waiting costs: a look that takes 1 ms is followed by a pause of 100 ms, whatever changes.
 	WaitShare = 100
 )
@@ -85,6 +96,44 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 	}
 	r.Ready = len(r.Nodes) >= r.Wanted
 	return r, nil
+}
+
+// WantedKeys pairs the labels and IDs that somebody has given: either list alone, or both in the same order.
+func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) {
+	n := max(len(labels), len(ids), 1)
+	switch {
+	case len(labels) > 0 && len(ids) > 0 && len(labels) != len(ids):
+		return nil, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(
+			"%s and %s do not form pairs: name all keys by label, all by ID, or each by both", acts.Plural(len(labels), "label"), acts.Plural(len(ids), "ID"))})
+	case n > MaxWanted:
+		return nil, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("%d keys are named, and at most %d are allowed: wait for them in parts", n, MaxWanted)})
+	}
+	keys := slices.Repeat([]Wanted{{Slot: slot, Nodes: nodes}}, n)
+	for i, label := range labels {
+		keys[i].Label = label
+	}
+	for i, id := range ids {
+		keys[i].ID = id
+	}
+	return keys, nil
+}
+
+// AllReady is Ready for the keys of WantedKeys, in one state. Only nodes that have all of them count: an application needs them together.
+func AllReady(s *cluster.State, keys []Wanted, seen func(string) acts.Seen, now time.Time) (Readinesses, error) {
+	var all Readinesses
+	for i, w := range keys {
+		r, err := Ready(s, w, seen, now)
+		if err != nil {
+			return Readinesses{}, err
+		}
+		if i == 0 {
+			all.Slot, all.Wanted, all.Nodes = r.Slot, r.Wanted, slices.Clone(r.Nodes)
+		}
+		all.Nodes = slices.DeleteFunc(all.Nodes, func(node string) bool { return !slices.Contains(r.Nodes, node) })
+		all.Keys = append(all.Keys, r)
+		all.Ready = len(all.Nodes) >= all.Wanted
+	}
+	return all, nil
 }
 
 // readyOn is on how many nodes a key of a slot must be to count as ready: so many as its policy says, or all that take part.

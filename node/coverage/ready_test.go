@@ -121,3 +121,34 @@ func TestReadyByPolicy(t *testing.T) {
 		}
 	}
 }
+
+// Several keys are ready only where they are together.
+func TestAllReady(t *testing.T) {
+	s := heldBy(map[string][]string{"node1": {"a 01 f1", "b 02 f2"}, "node2": {"a 01 f1"}, "node3": {"b 02 f2"}})
+	for _, c := range []struct {
+		labels, ids []string
+		nodes       int
+		ready       bool
+		says        string
+	}{
+		{labels: []string{"a", "b"}, nodes: 1, ready: true},
+		{ids: []string{"01", "02"}, nodes: 1, ready: true},
+		{labels: []string{"a", ""}, ids: []string{"", "02"}, nodes: 1, ready: true},
+		{labels: []string{"a", "b"}, nodes: 2}, // each is on two nodes
+		{labels: []string{"a", "later"}, nodes: 1},
+		{labels: []string{"a", "b"}, ids: []string{"02", "01"}, nodes: 1},
+		{labels: []string{"a", "b"}, ids: []string{"01"}, says: "do not form pairs"},
+		{labels: []string{"a", ""}, says: "by its label, its ID or both"},
+		{says: "by its label, its ID or both"},
+		{labels: make([]string, MaxWanted+1), says: "at most 100"},
+	} {
+		var all Readinesses
+		keys, err := WantedKeys("ca", c.labels, c.ids, c.nodes)
+		if err == nil {
+			all, err = AllReady(s, keys, allAnswer, time.Now())
+		}
+		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) || all.Ready != c.ready || err == nil && len(all.Keys) != 2 {
+			t.Errorf("%+v: %+v, %v", c, all, err)
+		}
+	}
+}

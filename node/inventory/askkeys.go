@@ -101,12 +101,22 @@ const peersPause = 2 * time.Second
 // Ready reports whether a key can be used on enough nodes. It answers as soon as that is so, and after wait in
 // any case; a key of that name may be made meanwhile. A name that several keys have is refused.
 func (k *Keys) Ready(ctx context.Context, w coverage.Wanted, wait time.Duration) (coverage.Readiness, error) {
-	if _, err := coverage.Ready(k.h.State(), w, k.seen, k.h.Now()); err != nil {
+	all, err := k.AllReady(ctx, []coverage.Wanted{w}, wait)
+	if len(all.Keys) == 0 {
 		return coverage.Readiness{}, err
+	}
+	return all.Keys[0], err
+}
+
+// AllReady is Ready for several keys of one slot.
+func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.Duration) (coverage.Readinesses, error) {
+	w, err := coverage.AllReady(k.h.State(), keys, k.seen, k.h.Now())
+	if err != nil {
+		return w, err
 	}
 	if k.waiters.Add(1) > coverage.MaxWaiters {
 		k.waiters.Add(-1)
-		return coverage.Readiness{}, acts.Refuse("%d requests are already waiting for keys on %s, which is the maximum: try again in a moment", coverage.MaxWaiters, k.h.Name())
+		return coverage.Readinesses{}, acts.Refuse("%d requests are already waiting for keys on %s, which is the maximum: try again in a moment", coverage.MaxWaiters, k.h.Name())
 	}
 	defer k.waiters.Add(-1)
 	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == cluster.Active { // the key may be a moment old
@@ -120,7 +130,7 @@ func (k *Keys) Ready(ctx context.Context, w coverage.Wanted, wait time.Duration)
 		over := limit.Err() != nil
 		state, changed := k.h.Cluster.Watch()
 		began := time.Now()
-		r, err := coverage.Ready(state, w, k.seen, k.h.Now())
+		r, err := coverage.AllReady(state, keys, k.seen, k.h.Now())
 		switch {
 		case err != nil || r.Ready:
 			return r, err
