@@ -16,6 +16,8 @@ type App struct {
 	Delivery Delivery       `json:"delivery,omitzero"` // how it gets the codes of its slots
 	Version  uint64         `json:"version,omitempty"` // of all above: see replacing
 	Runs     map[string]Run `json:"runs,omitempty"`    // last restart, by node
+
+	Turns map[string]Turn `json:"turns,omitempty" since:"4"` // restarts that are due or under way, by node
 }
 
 // On tells whether the application runs on a node.
@@ -79,7 +81,7 @@ type Run struct {
 
 // PutApp makes an application, or changes one.
 type PutApp struct {
-	App      App     `json:"app"`                // Version is set, and Runs is kept as it is
+	App      App     `json:"app"`                // Version is set; Runs and Turns are kept
 	Replaces *uint64 `json:"replaces,omitempty"` // the version that its author saw
 }
 
@@ -124,6 +126,7 @@ func (c *PutApp) apply(s *State, m Meta) error {
 	}
 	a.Delivery = a.Delivery.filled()
 	a.Runs, a.Version = old.Runs, s.Index
+	a.keepTurns(old)
 	s.Apps = with(s.Apps, a.Name, a)
 	return nil
 }
@@ -193,6 +196,7 @@ func (c *ReportRun) apply(s *State, m Meta) error {
 	r := c.Run
 	r.Time = m.Time
 	a.Runs = with(a.Runs, m.Node, r)
+	a.endTurn(m.Node)
 	s.Apps = with(s.Apps, c.App, a)
 	return nil
 }

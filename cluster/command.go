@@ -96,6 +96,7 @@ var kinds = map[string]kind{
 	"app.put":             {func() Command { return new(PutApp) }, 1, MayManageApps, false},
 	"app.remove":          {func() Command { return new(RemoveApp) }, 1, MayManageApps, false},
 	"app.run":             {func() Command { return new(ReportRun) }, 1, MayReport, true},
+	"app.turn":            {func() Command { return new(TakeTurn) }, 4, MayReport, true},
 	signingAdd:            {func() Command { return new(AddSigningClient) }, 3, MayManageKeys, false},
 	"signing.revoke":      {func() Command { return new(RevokeSigningClient) }, 3, MayManageKeys, false},
 	"signing.report":      {func() Command { return new(ReportSigned) }, 3, MayReport, true},

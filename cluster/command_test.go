@@ -194,6 +194,7 @@ func TestAuthorization(t *testing.T) {
 		"app.put":             {&PutApp{App: App{Name: "nginx", Restart: Restart{Kind: RestartNone}}}, operators},
 		"app.remove":          {&RemoveApp{Name: "ejbca"}, operators},
 		"app.run":             {&ReportRun{App: "ejbca", Run: Run{OK: true}}, nodes},
+		"app.turn":            {&TakeTurn{App: "ejbca", Way: TurnSafe, Seconds: 150}, nodes},
 		signingAdd:            {&AddSigningClient{Client: testClient("build")}, operators},
 		"signing.revoke":      {&RevokeSigningClient{Name: "build", Slot: "payments"}, operators},
 		"signing.report":      {&ReportSigned{Client: "build", Since: epoch, Keys: []SignedKey{{"key-1", "ca-2026", 1}}}, nodes},

@@ -145,6 +145,7 @@ func history() []step {
 		step{"node1", anna, &PutApp{App: App{Name: "ejbca", Slots: []string{"payments"}, Nodes: []string{"node1"}, After: []string{"database"}, Restart: Restart{RestartSystemd, "ejbca.service"},
 			Delivery: Delivery{Kind: DeliverFile, Owner: "ejbca", Group: "hsm", Mode: ModeGroup, Manual: true}}}},
 		step{"node1", daemon1, &ReportRun{App: "ejbca", Run: Run{OK: true, Detail: "in 3 s", Reason: "keys came into slot payments", Did: "systemd unit ejbca.service", Took: 3000, Try: 1, Tries: 4}}},
+		step{"node1", daemon1, &TakeTurn{App: "ejbca", Way: TurnSafe, Seconds: 150}},
 		step{"node1", anna, &BeginAct{ID: "act-1", Act: "slot.activate", Object: "slot/payments", Slot: "payments", Permission: MayActivate}},
 		step{"node1", anna, &PutAccount{Name: "otto", Hash: testHash, Roles: paymentsOnly, New: true, Temporary: true, Disabled: true}},
 		person("vera", RoleGrant{Role: Auditor}),

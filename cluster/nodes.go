@@ -277,6 +277,7 @@ func (s *State) forgetNode(node string, m Meta) {
 	for _, name := range sorted(s.Apps) {
 		app := s.Apps[name]
 		app.Runs = without(app.Runs, node)
+		app.endTurn(node)
 		s.Apps = with(s.Apps, name, app)
 	}
 	for _, id := range sorted(s.Acts) {

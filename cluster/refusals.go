@@ -254,6 +254,8 @@ var refusals = map[string]refusal{
 	"codes-again":      {Denied, "application %[1]q would get codes again, and only a security officer can decide that"},
 	"app-starts-after": {Conflict, "application %q starts after %q: change its start order first"},
 	"no-app-before":    {NotFound, "application %[2]q cannot start after %[1]q: there is no such application"},
+	"app-turn-taken":   {Conflict, "application %q is being restarted on node %q: wait until that has ended"},
+	"app-failed":       {Conflict, "the restart of application %q failed on node %q: restart it there first"},
 	"apps-in-a-circle": {Conflict, "application %q already starts after %q, so %q cannot start after it: neither would ever start"},
 
 	// Actions on HSMs, and the audit log.

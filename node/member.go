@@ -110,8 +110,9 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.slots = m.Slots
 	m.Keys = inventory.New(m.host, m.slots, m.Peers.Seen)
 	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: n.cfg.RestartDir, Units: n.cfg.Units,
-		Kubernetes: n.cfg.Kubernetes, Webhooks: n.cfg.Webhooks, Signer: id.Signer})
+		Kubernetes: n.cfg.Kubernetes, Webhooks: n.cfg.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
 	m.Issuing = issuing.New(m.host, openSlots{m})
+	m.Issuing.Changed, m.Keys.Changed = m.Apps.KeysChanged, m.Apps.KeysChanged
 	m.Signing = signing.New(m.host, m.Slots, m.Issuing, m.Peers)
 	m.Keys.Saw = func(slot string, o hsm.Objects) {
 		m.Issuing.Saw(slot, o)

@@ -20,6 +20,7 @@ type applicationState struct {
 type appNodeState struct {
 	Waits string    `json:"waits_for,omitempty"`
 	Again time.Time `json:"again,omitzero"` // when a restart that failed is tried again; of this node only
+	Hold  apps.Hold `json:"postponed,omitzero"`
 }
 
 func apiApplication(c *call) (applicationState, error) {
@@ -29,7 +30,7 @@ func apiApplication(c *call) (applicationState, error) {
 	}
 	s := applicationState{App: a, States: map[string]appNodeState{}, Files: c.m.Apps.Files(a)}
 	for _, r := range newApplicationRow(c.look(), a).Runs {
-		s.States[r.Node] = appNodeState{r.Waits, r.Again}
+		s.States[r.Node] = appNodeState{r.Waits, r.Again, r.Hold}
 	}
 	return s, nil
 }

@@ -38,6 +38,9 @@ type runRow struct {
 	Node  string
 	Waits string    // what it waits for before it is restarted
 	Again time.Time // when it is tried again; of this node only
+
+	Hold       apps.Hold // why a restart that is due is postponed
+	Restarting bool      // the node has the turn
 	cluster.Run
 }
 
@@ -48,7 +51,7 @@ func newApplicationRow(v *situation.Situation, a cluster.App) applicationRow {
 		if !a.On(name) && !ran {
 			continue
 		}
-		row := runRow{Node: name, Run: run}
+		row := runRow{Node: name, Run: run, Hold: v.AppHolds[a.Name][name], Restarting: a.HasTurn(name, v.Now)}
 		if a.On(name) && a.Restart.Kind != cluster.RestartNone {
 			row.Waits = apps.AppWaits(v.State, a.Name, name)
 		}
@@ -278,7 +281,11 @@ func restartApplication(c *call) error {
 // runMark is how an application stands on a node.
 func runMark(r runRow) words.Mark {
 	switch {
-	case r.Waits != "":
+	case r.Restarting:
+		return words.Mark{Tone: "warn", Icon: "wait", Word: "Restarting"}
+	case r.Hold.Stopped():
+		return words.Mark{Tone: "warn", Icon: "warn", Word: "Restart postponed"}
+	case r.Waits != "" || r.Hold.Cause != "":
 		return words.Mark{Tone: "warn", Icon: "wait", Word: "Waiting"}
 	case r.Time.IsZero():
 		return words.Mark{Tone: "mute", Icon: "free", Word: "Never restarted"}

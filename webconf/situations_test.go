@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -185,6 +186,8 @@ func withHistory(v *situation.Situation, count int, text string) *situation.Situ
 			Runs: map[string]cluster.Run{"node1": {Time: v.Now, OK: i%2 == 0, Detail: text, Reason: text, Did: text, Took: 700 * i, Try: 1 + i%4, Tries: 4}}}
 		if i%3 == 1 {
 			v.AppWaits[name], v.AppAgain[name] = text, v.Now.Add(time.Minute)
+		} else {
+			v.AppHolds = map[string]map[string]apps.Hold{name: {"node1": {Cause: text}, "node2": {Cause: text, Remedy: text}}}
 		}
 		v.State.Approvals[id] = cluster.Approval{ID: id, Hash: fmt.Sprintf("%064x", i), Kind: "node.remove", Act: "node.remove", Object: "node/" + text, Node: "node2",
 			Data: []byte(`{"node":"node9"}`), Asker: cluster.Actor{Kind: cluster.ByConsole, Name: "root"}, Created: v.Now, Expires: v.Now.Add(time.Hour), State: cluster.ApprovalWaiting}

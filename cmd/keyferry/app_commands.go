@@ -19,9 +19,11 @@ func (a *app) appsCommand() *cobra.Command {
 		Use:   "apps",
 		Short: "List applications; add, show, remove and restart them",
 		Long: `Applications are programs that use slots, such as EJBCA, SignServer or nginx. Keyferry restarts
-them on a node when all their slots are open again after a restart, when keys were imported into
-one of their slots, and when a code that they get from Keyferry has changed. A failed restart is
-repeated three times.`,
+them on a node when all their slots are open again after a restart, when Keyferry has changed keys,
+names or certificates in one of their slots, and when a code that they get from Keyferry has changed.
+
+Nodes restart an application one after the other. A failed restart is repeated three times, and the
+other nodes wait until it has succeeded.`,
 		Args: cobra.NoArgs,
 		RunE: list(a, at("/applications"), func(list []cluster.App, row func(...any)) {
 			row("APPLICATION", "SLOTS", "NODES", "CODES", "RESTART", "LAST RESTARTS")
@@ -40,7 +42,13 @@ repeated three times.`,
 
 func lastRuns(app cluster.App) string {
 	var runs []string
+	for _, n := range slices.Sorted(maps.Keys(app.Turns)) {
+		runs = append(runs, n+" pending")
+	}
 	for _, n := range slices.Sorted(maps.Keys(app.Runs)) {
+		if _, pending := app.Turns[n]; pending {
+			continue
+		}
 		r := app.Runs[n]
 		runs = append(runs, fmt.Sprintf("%s %s %s", n, map[bool]string{true: "ok", false: "failed"}[r.OK], ago(r.Time)))
 	}
@@ -53,6 +61,7 @@ type shownApp struct {
 	States map[string]struct {
 		Waits string    `json:"waits_for,omitempty"`
 		Again time.Time `json:"again,omitzero"`
+		Hold  apps.Hold `json:"postponed,omitzero"`
 	} `json:"states"`
 	Files []apps.CodeFile `json:"files,omitempty"`
 }
@@ -94,6 +103,13 @@ func stateText(s shownApp, n string) string {
 	if w := s.States[n].Waits; w != "" {
 		parts = append(parts, "waits for "+w)
 	}
+	if s.HasTurn(n, time.Now()) {
+		parts = append(parts, "restarting")
+	}
+	hold := s.States[n].Hold
+	if hold.Cause != "" {
+		parts = append(parts, "restart postponed, because "+hold.Cause)
+	}
 	if r, ok := s.Runs[n]; ok && r.OK {
 		parts = append(parts, "restarted "+ago(r.Time)+": "+r.Reason)
 	} else if ok {
@@ -101,6 +117,9 @@ func stateText(s shownApp, n string) string {
 	}
 	if t := s.States[n].Again; !t.IsZero() {
 		parts = append(parts, "next attempt at "+t.Local().Format(time.TimeOnly))
+	}
+	if hold.Stopped() {
+		return strings.Join(parts, "; ") + ". " + hold.Remedy
 	}
 	return orDash(strings.Join(parts, "; "))
 }
@@ -173,7 +192,7 @@ func (a *app) appRemove() *cobra.Command {
 func (a *app) appRestart() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
 		Use:   "restart NAME",
-		Short: "Restart an application on this node",
+		Short: "Restart an application on this node now, without waiting for other nodes",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			r, err := post[acts.RestartResult](c.Context(), a.client(), "/applications/"+segment(args[0])+"/restart", struct{}{})

@@ -26,6 +26,10 @@ type Apps struct {
 	codes    *codefiles.Files
 	delivery delivery
 	wake     chan struct{} // a slot was opened or closed
+	boot     string        // see bootID
+
+	reporting sync.Mutex // keeps reports and turns in order: a report ends the turn before it
+	underWay  string     // the application that is being restarted; belongs to reporting
 
 	mu         sync.Mutex
 	seen       map[string]bool // application -> it waited for something when it was last looked at
@@ -55,7 +59,8 @@ type Config struct {
 	Kubernetes []KubernetesConfig
 	Webhooks   []WebhookConfig
 
-	Signer func() (crypto.Signer, error) // signs what is posted to webhooks
+	Signer  func() (crypto.Signer, error) // signs what is posted to webhooks
+	Answers func(node string) bool        // reports whether another node answers
 }
 
 // SlotCodes are the slots of the node, as applications need them.
@@ -69,9 +74,11 @@ type SlotCodes interface {
 
 func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 	a := &Apps{h: h, slots: slots, cfg: cfg, runner: newRunner(), codes: codefiles.New(cfg.CodesDir, h.Name(), h.Write), wake: make(chan struct{}, 1),
-		seen: map[string]bool{}, unreported: map[string]*cluster.ReportRun{}}
+		boot: bootID(), seen: map[string]bool{}, unreported: map[string]*cluster.ReportRun{}}
 	r := a.runner
 	r.apps, r.waits, r.run, r.tell, r.self = a.here, a.waits, a.restart, a.report, h.Self()
+	r.takeTurn = a.takeTurn
+	r.waiting = func(ctx context.Context, name string) { a.announce(ctx, name, cluster.TurnWait) }
 	return a
 }
 
@@ -81,7 +88,7 @@ func (a *Apps) Restarts(ctx context.Context) { a.runner.loop(ctx) }
 // Put makes an application, or changes one. replaces is the version that its author saw, 0 where it is to be
 // a new one, nil for whatever there is; the error is cluster.Changed where that is another one now.
 func (a *Apps) Put(ctx context.Context, actor cluster.Actor, app cluster.App, replaces *uint64) error {
-	app.Version, app.Runs = 0, nil // not the author's to say, and no part of what others approve
+	app.Version, app.Runs, app.Turns = 0, nil, nil // not the author's to say, and no part of what others approve
 	_, err := a.h.Cluster.Apply(ctx, &cluster.PutApp{App: app, Replaces: replaces}, actor)
 	return err
 }
@@ -115,7 +122,7 @@ func (a *Apps) Using(slot string) []string {
 }
 
 // Restart restarts one application on this node because somebody asked for it. It does so also where the
-// application waits for something: whoever asks may know better. A restart that fails is tried again.
+// application waits for a slot or for its turn: the person may know better. A restart that fails is tried again.
 func (a *Apps) Restart(ctx context.Context, actor cluster.Actor, name string) (acts.RestartResult, error) {
 	if err := a.restartable(name); err != nil {
 		return acts.RestartResult{}, err
@@ -162,9 +169,10 @@ func (a *Apps) restartable(name string) error {
 // Again is when an application whose restart failed on this node is tried again by itself; zero: it is not.
 func (a *Apps) Again(name string) time.Time { return a.runner.next(name) }
 
-// RestartUsers restarts the applications of this node that use a slot, after keys came into it.
+// RestartUsers restarts the applications of this node that use a slot, after an import into it. One that has to wait for
+// its turn is restarted later, and its result says so.
 func (a *Apps) RestartUsers(ctx context.Context, slot string, pr *acts.Progress) []acts.RestartResult {
-	results := a.runner.now(ctx, "keys were imported into slot "+slot, a.Using(slot))
+	results := a.runner.now(ctx, imported(slot), a.Using(slot))
 	for i, r := range results {
 		results[i].Again = a.runner.next(r.App)
 		if r.OK {
@@ -176,13 +184,23 @@ func (a *Apps) RestartUsers(ctx context.Context, slot string, pr *acts.Progress)
 	return results
 }
 
-// RestartUsersSoon is restartUsers for keys of which more may follow in a moment: once they have stopped coming.
+func imported(slot string) string {
+	return "keys, names or certificates were imported into slot " + slot
+}
+
+// RestartUsersSoon is RestartUsers for keys of which more may follow in a moment: once they have stopped coming.
 func (a *Apps) RestartUsersSoon(slot string, pr *acts.Progress) {
 	names := a.Using(slot)
-	a.runner.askSoon("keys were imported into slot "+slot, names...)
+	a.runner.askSoon(imported(slot), names...)
 	for _, name := range names {
 		pr.Say("application %s is restarted when no more keys arrive", name)
 	}
+}
+
+// KeysChanged is called after somebody has changed keys, names or certificates of a slot on this node. what completes
+// "because": "a key was created".
+func (a *Apps) KeysChanged(slot, what string) {
+	a.runner.askSoon(what+" in slot "+slot, a.Using(slot)...)
 }
 
 // CodeChanged is called after the code of a slot was changed: where codes are delivered, the application
@@ -196,7 +214,7 @@ func (a *Apps) CodeChanged(_ context.Context, slot string) {
 			names = append(names, name)
 		}
 	}
-	a.runner.ask("the code of slot "+slot+" was changed", names...)
+	a.runner.ask(running, "the code of slot "+slot+" was changed", names...)
 }
 
 // Nudge is called when a slot was opened or closed.
@@ -215,6 +233,7 @@ func (a *Apps) Follow(ctx context.Context) {
 			a.deliver(ctx)
 			a.opened()
 			a.reportAll(ctx)
+			a.claim(ctx)
 		}
 		select {
 		case <-changed:
@@ -229,40 +248,51 @@ func (a *Apps) Follow(ctx context.Context) {
 // opened asks for the restart of applications that have waited for a slot until now. Applications that
 // this node knows from before its start have waited since then; new ones have not.
 func (a *Apps) opened() {
-	apps := a.here()
-	var names, again []string
+	apps, me := a.here(), a.h.Name()
+	var booted, reopened, failed, pending []string
 	for name, app := range apps {
 		waiting := a.waits(name) != ""
 		waited, seen := a.seen[name]
-		known := seen
-		if !seen {
-			_, err := store.Get[appRecord](a.h.Store, store.Apps, name)
-			known = err == nil
-			waited = known && len(app.Slots) > 0
+		a.seen[name] = waiting
+		if seen && (waiting || !waited) {
+			continue
 		}
-		if !known {
-			if err := a.h.Store.Put(store.Apps, name, appRecord{}); err != nil {
+		rec, err := store.Get[appRecord](a.h.Store, store.Apps, name)
+		known := seen || err == nil
+		run := app.Runs[me]
+		_, unfinished := app.Turns[me]
+		opens := seen || known && len(app.Slots) > 0
+		switch {
+		case waiting:
+		case opens && rec.Boot != a.boot:
+			booted = append(booted, name)
+		case opens:
+			reopened = append(reopened, name)
+		case known && !run.OK && run.Try > 0 && run.Try < run.Tries:
+			failed = append(failed, name)
+		case unfinished:
+			pending = append(pending, name)
+		}
+		if !known || !waiting && rec.Boot != a.boot {
+			if !waiting {
+				rec.Boot = a.boot
+			}
+			if err := a.h.Store.Put(store.Apps, name, rec); err != nil {
 				a.h.Log.Error("an application cannot be stored", "application", name, "error", err)
 			}
 		}
-		a.seen[name] = waiting
-		if run := app.Runs[a.h.Name()]; !waiting && waited {
-			names = append(names, name)
-		} else if !waiting && known && !seen && !run.OK && run.Try > 0 && run.Try < run.Tries {
-			again = append(again, name)
-		}
 	}
 	a.forget(apps)
-	if len(names) > 0 {
-		a.runner.ask("its slots are open", names...)
-	}
-	if len(again) > 0 {
-		a.runner.ask("its last restart failed before this node was stopped", again...)
-	}
+	a.runner.ask(down, "its slots are open", booted...)
+	a.runner.ask(maybeDown, "its slots are open", reopened...)
+	a.runner.ask(maybeDown, "its last restart failed before this node was stopped", failed...)
+	a.runner.ask(maybeDown, "its restart was not finished when this node was stopped", pending...)
 }
 
-// An appRecord marks an application that this node knows. It has nothing to say besides.
-type appRecord struct{}
+// An appRecord marks an application that this node knows.
+type appRecord struct {
+	Boot string `json:"boot,omitempty"` // the last boot of the machine in which its slots were open
+}
 
 // forget drops what is remembered of applications that are gone.
 func (a *Apps) forget(apps map[string]cluster.App) {
@@ -277,11 +307,16 @@ func (a *Apps) forget(apps map[string]cluster.App) {
 	}
 }
 
+const actRestart = "app.restart"
+
 // restart restarts an application, between the two records of an act, and tells the cluster what came of it.
 func (a *Apps) restart(ctx context.Context, app cluster.App, actor cluster.Actor, run cluster.Run) (tried bool, err error) {
 	detail := fmt.Sprintf("node %s: %s; try %d of %d", a.h.Name(), run.Reason, run.Try, run.Tries)
-	err = a.h.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayRestartApps, Name: "app.restart", Object: "app/" + app.Name, Detail: detail}, func() error {
+	err = a.h.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}, func() error {
 		tried = true
+		a.setUnderWay(app.Name)
+		defer a.setUnderWay("")
+		a.claim(ctx)
 		began := time.Now()
 		run.Did = restartWord(app.Restart)
 		err := a.restartBy(ctx, app, run.Reason)
@@ -309,10 +344,18 @@ func (a *Apps) report(ctx context.Context, app string, run cluster.Run) {
 	a.reportAll(ctx)
 }
 
+func (a *Apps) isUnreported(name string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unreported[name] != nil
+}
+
 func (a *Apps) reportAll(ctx context.Context) {
 	if !a.h.Cluster.Status().Quorum {
 		return
 	}
+	a.reporting.Lock()
+	defer a.reporting.Unlock()
 	a.mu.Lock()
 	left := maps.Clone(a.unreported)
 	a.mu.Unlock()

@@ -34,13 +34,17 @@ func restartWord(r cluster.Restart) string {
 	return r.Kind + " " + r.Target
 }
 
+// limitOf is how long a restart of an application may take.
+func limitOf(app cluster.App) time.Duration {
+	if app.Restart.Kind == cluster.RestartKubernetes {
+		return rolloutLimit
+	}
+	return restartLimit
+}
+
 // restartBy hands an application the codes of its slots and restarts it in its way.
 func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) error {
-	limit := restartLimit
-	if app.Restart.Kind == cluster.RestartKubernetes {
-		limit = rolloutLimit
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, limitOf(app))
 	defer cancel()
 	if app.Delivery.Kind == cluster.DeliverFile {
 		a.deliver(ctx)

@@ -21,9 +21,12 @@ type runner struct {
 	run func(ctx context.Context, app cluster.App, actor cluster.Actor, run cluster.Run) (tried bool, err error)
 	// tell makes known that an application was not restarted.
 	tell func(ctx context.Context, app string, run cluster.Run)
-	self cluster.Actor
+	// takeTurn takes this node's turn among the nodes, or returns why it has to wait. waiting makes such a wait known.
+	takeTurn func(ctx context.Context, app string, u urgency, since time.Time) Hold
+	waiting  func(ctx context.Context, app string)
+	self     cluster.Actor
 
-	turn chan struct{} // holds one element while a restart runs
+	busy chan struct{} // holds one element while a restart runs
 	wake chan struct{}
 
 	mu      sync.Mutex
@@ -40,7 +43,14 @@ type plan struct {
 	due     time.Time
 	blocked bool      // until those that must be up first are
 	since   time.Time // when it was first asked for, where it waits until nobody asks any more
+
+	urgency   urgency
+	hold      Hold      // why it waits for other nodes
+	heldSince time.Time // when it was first due
 }
+
+// holdPoll is how often a restart that waits for other nodes checks again. Which nodes answer is not part of the state.
+const holdPoll = 500 * time.Millisecond
 
 // pauses are how long a restart that failed waits for its next try. What fails for want of something that
 // comes by itself works after one of them; what does not needs people.
@@ -50,14 +60,17 @@ var pauses = []time.Duration{10 * time.Second, time.Minute, 5 * time.Minute}
 var restartTries = 1 + len(pauses)
 
 func newRunner() *runner {
-	return &runner{turn: make(chan struct{}, 1), wake: make(chan struct{}, 1), plans: map[string]plan{}, failing: map[string]bool{}}
+	return &runner{busy: make(chan struct{}, 1), wake: make(chan struct{}, 1), plans: map[string]plan{}, failing: map[string]bool{}}
 }
 
 // ask has applications restarted soon, in their order. It replaces what was planned for them.
-func (r *runner) ask(reason string, names ...string) {
+func (r *runner) ask(u urgency, reason string, names ...string) {
+	if len(names) == 0 {
+		return
+	}
 	r.mu.Lock()
 	for _, name := range names {
-		r.put(name, plan{reason: reason, try: 1, due: time.Now()})
+		r.put(name, plan{reason: reason, try: 1, due: time.Now(), urgency: u})
 	}
 	r.mu.Unlock()
 	r.nudge()
@@ -93,8 +106,10 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// put stores a plan under a new id. The caller holds mu.
+// put stores a plan under a new id. It keeps the urgency and the wait of the plan that it replaces. The caller holds mu.
 func (r *runner) put(name string, p plan) plan {
+	old := r.plans[name]
+	p.urgency, p.hold, p.heldSince = max(p.urgency, old.urgency), old.hold, old.heldSince
 	r.asked++
 	p.id = r.asked
 	r.plans[name] = p
@@ -112,18 +127,25 @@ func (r *runner) nudge() {
 func (r *runner) next(name string) (again time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if p, ok := r.plans[name]; ok && !p.blocked {
+	if p, ok := r.plans[name]; ok && !p.blocked && p.hold == (Hold{}) {
 		return p.due
 	}
 	return time.Time{}
+}
+
+// held returns why the restart of an application waits for other nodes, or the zero Hold.
+func (r *runner) held(name string) Hold {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.plans[name].hold
 }
 
 // now restarts applications at once, in their order, and returns what came of each.
 func (r *runner) now(ctx context.Context, reason string, names []string) []acts.RestartResult {
 	results := []acts.RestartResult{}
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case r.busy <- struct{}{}:
+		defer func() { <-r.busy }()
 	case <-ctx.Done():
 		return results
 	}
@@ -143,8 +165,8 @@ func (r *runner) now(ctx context.Context, reason string, names []string) []acts.
 // force restarts one application for somebody who wants just that, whatever it waits for.
 func (r *runner) force(ctx context.Context, actor cluster.Actor, name, reason string) (acts.RestartResult, error) {
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case r.busy <- struct{}{}:
+		defer func() { <-r.busy }()
 	case <-ctx.Done():
 		return acts.RestartResult{}, ctx.Err()
 	}
@@ -187,8 +209,8 @@ func (r *runner) loop(ctx context.Context) {
 // carryOut restarts what is due, and returns when more will be.
 func (r *runner) carryOut(ctx context.Context) (next time.Time) {
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case r.busy <- struct{}{}:
+		defer func() { <-r.busy }()
 	case <-ctx.Done():
 		return time.Time{}
 	}
@@ -250,26 +272,71 @@ func (r *runner) failedBefore(app cluster.App) string {
 	return app.After[i]
 }
 
-// one restarts an application by a plan, unless one that must be up first failed.
+// one restarts an application by a plan, unless one that must be up first failed, or it has to wait for other nodes.
 func (r *runner) one(ctx context.Context, name string, p plan) acts.RestartResult {
 	app := r.apps()[name]
 	r.mu.Lock()
 	before := r.failedBefore(app)
 	if before != "" {
 		r.failing[name] = true
-		p.blocked = true
+		p.blocked, p.hold = true, Hold{}
 		if r.plans[name].id == p.id {
 			r.plans[name] = p
 		}
 	}
 	r.mu.Unlock()
 	if before == "" {
+		if h := r.await(ctx, app, p); h != (Hold{}) {
+			return acts.RestartResult{App: name, Detail: "it is restarted later, because " + h.Cause}
+		}
 		res, _, _ := r.attempt(ctx, name, r.self, p)
 		return res
 	}
 	res := acts.RestartResult{App: name, Detail: fmt.Sprintf("application %s, which must be running first, was not restarted", before)}
 	r.tell(ctx, name, cluster.Run{Detail: res.Detail, Reason: p.reason, Tries: restartTries})
 	return res
+}
+
+// await takes the turn for a plan, or keeps the plan for later and returns why. An application does not overtake one
+// that it starts after, unless it is more urgent.
+func (r *runner) await(ctx context.Context, app cluster.App, p plan) (h Hold) {
+	if p.heldSince.IsZero() {
+		p.heldSince = time.Now()
+	}
+	r.mu.Lock()
+	for _, name := range app.After {
+		if first := r.plans[name]; first.hold != (Hold{}) && first.urgency >= p.urgency {
+			h = Hold{Cause: fmt.Sprintf("it starts after application %s, which is not restarted yet", name)}
+		}
+	}
+	r.mu.Unlock()
+	if h == (Hold{}) {
+		h = r.takeTurn(ctx, app.Name, p.urgency, p.heldSince)
+	}
+	if h == (Hold{}) {
+		return h
+	}
+	r.waiting(ctx, app.Name)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.plans[app.Name].id == p.id {
+		p.hold, p.blocked, p.due = h, false, time.Now().Add(holdPoll)
+		r.plans[app.Name] = p
+		r.nudge()
+	}
+	return h
+}
+
+// begin ends the wait of a plan whose restart begins. What is asked for from now on is a new restart, of an instance that runs.
+func (r *runner) begin(name string, p plan) plan {
+	p.hold, p.heldSince = Hold{}, time.Time{}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if current, ok := r.plans[name]; ok {
+		current.urgency, current.hold, current.heldSince = running, Hold{}, time.Time{}
+		r.plans[name] = current
+	}
+	return p
 }
 
 // attempt restarts an application and plans the next try if that failed.
@@ -279,6 +346,7 @@ func (r *runner) attempt(ctx context.Context, name string, actor cluster.Actor, 
 		r.drop(name, p)
 		return res, false, acts.Refuse("application %q does not run on this node", name)
 	}
+	p = r.begin(name, p)
 	tried, err = r.run(ctx, app, actor, cluster.Run{Reason: p.reason, Try: p.try, Tries: restartTries})
 	res = acts.RestartResult{App: name, OK: err == nil}
 	if err != nil {
@@ -300,6 +368,7 @@ func (r *runner) attempt(ctx context.Context, name string, actor cluster.Actor, 
 	case newest && p.try < restartTries && ctx.Err() == nil:
 		r.failing[name] = true
 		p.due, p.try, p.blocked = time.Now().Add(pauses[p.try-1]), p.try+1, false
+		p.urgency = max(p.urgency, maybeDown)
 		r.plans[name] = p
 		r.nudge()
 	default:

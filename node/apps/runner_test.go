@@ -22,6 +22,8 @@ type stage struct {
 	wait  map[string]string
 	fail  map[string]int // how many more times it fails
 	log   []string
+
+	turnAt map[string]time.Duration // when other nodes let a running instance restart
 }
 
 // playRunner runs f beside a runner, in a bubble.
@@ -48,6 +50,13 @@ func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s 
 			}
 			return true, nil
 		}
+		s.takeTurn = func(_ context.Context, app string, u urgency, _ time.Time) Hold {
+			if u == running && time.Since(s.began) < s.turnAt[app] {
+				return inLine
+			}
+			return Hold{}
+		}
+		s.waiting = func(context.Context, string) {}
 		s.tell = func(_ context.Context, app string, run cluster.Run) { s.note("%s: %s", app, run.Detail) }
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
@@ -75,7 +84,7 @@ func (s *stage) wants(t *testing.T, want ...string) {
 func TestRestartsInOrder(t *testing.T) {
 	after := map[string][]string{"a": {"c"}, "b": nil, "c": {"d"}, "d": nil}
 	playRunner(t, after, func(t *testing.T, s *stage) {
-		s.ask("r", "a", "b", "c", "d")
+		s.ask(running, "r", "a", "b", "c", "d")
 		s.wants(t, "   1 d up (r, 1/4)", "   2 c up (r, 1/4)", "   3 a up (r, 1/4)", "   4 b up (r, 1/4)")
 	})
 	playRunner(t, after, func(t *testing.T, s *stage) {
@@ -91,12 +100,12 @@ func TestRestartIsTriedAgain(t *testing.T) {
 	after := map[string][]string{"a": nil}
 	playRunner(t, after, func(t *testing.T, s *stage) {
 		s.fail["a"] = 99
-		s.ask("r", "a")
+		s.ask(running, "r", "a")
 		s.wants(t, "   1 a fails (r, 1/4)", "  12 a fails (r, 2/4)", "  73 a fails (r, 3/4)", " 374 a fails (r, 4/4)")
 	})
 	playRunner(t, after, func(t *testing.T, s *stage) {
 		s.fail["a"] = 2
-		s.ask("r", "a")
+		s.ask(running, "r", "a")
 		s.wants(t, "   1 a fails (r, 1/4)", "  12 a fails (r, 2/4)", "  73 a up (r, 3/4)")
 	})
 }
@@ -105,11 +114,11 @@ func TestRestartIsTriedAgain(t *testing.T) {
 func TestNewerRestartReplacesOlder(t *testing.T) {
 	playRunner(t, map[string][]string{"a": nil}, func(t *testing.T, s *stage) {
 		s.fail["a"] = 2
-		s.ask("old", "a")
+		s.ask(running, "old", "a")
 		time.Sleep(5 * time.Second)
-		s.ask("new", "a")
+		s.ask(running, "new", "a")
 		time.Sleep(500 * time.Millisecond)
-		s.ask("newest", "a")
+		s.ask(running, "newest", "a")
 		s.wants(t, "   1 a fails (old, 1/4)", "   6 a fails (new, 1/4)", "   7 a up (newest, 1/4)")
 	})
 }
@@ -119,14 +128,14 @@ func TestDependentsWait(t *testing.T) {
 	after := map[string][]string{"db": nil, "ca": {"db"}, "web": {"ca"}}
 	playRunner(t, after, func(t *testing.T, s *stage) {
 		s.fail["db"] = 1
-		s.ask("r", "db", "ca", "web")
+		s.ask(running, "r", "db", "ca", "web")
 		s.wants(t, "   1 db fails (r, 1/4)",
 			"   1 ca: application db, which must be running first, was not restarted", "   1 web: application ca, which must be running first, was not restarted",
 			"  12 db up (r, 2/4)", "  13 ca up (r, 1/4)", "  14 web up (r, 1/4)")
 	})
 	playRunner(t, after, func(t *testing.T, s *stage) { // somebody mends it, hours later
 		s.fail["db"] = 4
-		s.ask("r", "db", "ca")
+		s.ask(running, "r", "db", "ca")
 		s.wants(t, "   1 db fails (r, 1/4)", "   1 ca: application db, which must be running first, was not restarted",
 			"  12 db fails (r, 2/4)", "  73 db fails (r, 3/4)", " 374 db fails (r, 4/4)")
 		s.log = nil
@@ -141,7 +150,7 @@ func TestDependentsWait(t *testing.T) {
 func TestRestartWaits(t *testing.T) {
 	playRunner(t, map[string][]string{"a": nil}, func(t *testing.T, s *stage) {
 		s.wait["a"] = "slot x"
-		s.ask("r", "a")
+		s.ask(running, "r", "a")
 		r := s.now(t.Context(), "keys", []string{"a"})
 		if len(r) != 1 || r[0].OK || !strings.Contains(r[0].Detail, "waiting for slot x") {
 			t.Errorf("%+v", r)
@@ -158,12 +167,52 @@ func TestRestartWaits(t *testing.T) {
 func TestRestartNotPermitted(t *testing.T) {
 	playRunner(t, map[string][]string{"a": nil}, func(t *testing.T, s *stage) {
 		s.fail["a"] = 1
-		s.ask("r", "a")
+		s.ask(running, "r", "a")
 		time.Sleep(5 * time.Second)
 		if _, err := s.force(t.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: "nobody"}, "a", "by hand"); err == nil {
 			t.Error("it was permitted")
 		}
 		s.wants(t, "   1 a fails (r, 1/4)", "  12 a up (r, 2/4)")
+	})
+}
+
+// A restart waits for its turn without holding up others, except those that start after it.
+func TestRestartWaitsForItsTurn(t *testing.T) {
+	after := map[string][]string{"db": nil, "ca": {"db"}, "web": nil}
+	play := func(f func(t *testing.T, s *stage)) {
+		playRunner(t, after, func(t *testing.T, s *stage) {
+			s.turnAt = map[string]time.Duration{"db": time.Minute}
+			f(t, s)
+		})
+	}
+	play(func(t *testing.T, s *stage) {
+		r := s.now(t.Context(), "r", []string{"ca", "db", "web"})
+		if r[0].OK || !strings.Contains(r[0].Detail, "restarted later") || !s.next("db").IsZero() || s.held("db") != inLine {
+			t.Errorf("%+v, held by %+v", r, s.held("db"))
+		}
+		s.wants(t, "   1 web up (r, 1/4)", "  61 db up (r, 1/4)", "  62 ca up (r, 1/4)")
+		if h := s.held("db"); h != (Hold{}) {
+			t.Errorf("it is still held by %+v", h)
+		}
+	})
+	play(func(t *testing.T, s *stage) { // a person's restart replaces the one that waits
+		s.ask(running, "r", "db")
+		time.Sleep(5 * time.Second)
+		if _, err := s.force(t.Context(), nodetest.Console, "db", "by hand"); err != nil {
+			t.Error(err)
+		}
+		s.wants(t, "   6 db up (by hand, 1/4)")
+	})
+	play(func(t *testing.T, s *stage) { // what is down does not wait behind what runs
+		s.ask(running, "r", "db")
+		s.ask(down, "open", "ca")
+		s.wants(t, "   1 ca up (open, 1/4)", "  61 db up (r, 1/4)")
+	})
+	play(func(t *testing.T, s *stage) { // once it is started, it takes turns again
+		s.ask(down, "open", "db")
+		time.Sleep(500 * time.Millisecond)
+		s.askSoon("keys", "db")
+		s.wants(t, "   1 db up (open, 1/4)", "  61 db up (keys, 1/4)")
 	})
 }
 

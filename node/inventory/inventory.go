@@ -26,6 +26,8 @@ type Keys struct {
 
 	Saw func(slot string, o hsm.Objects) // gets what is on a token whenever that changed; set before Watch
 
+	Changed func(slot, what string) // is told when somebody has renamed a key here
+
 	mu    sync.Mutex
 	scans map[string]*scan // by slot label
 
@@ -79,7 +81,7 @@ func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 	if err != nil {
 		h.Log.Error("what is remembered of keys that follow other nodes cannot be read", "error", err)
 	}
-	return &Keys{h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*scan{}, intended: map[string]string{}, doubts: newDoubts(), follower: follower, marks: newMarks(h, follower)}
+	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*scan{}, intended: map[string]string{}, doubts: newDoubts(), follower: follower, marks: newMarks(h, follower)}
 }
 
 // scan finds the scan of a slot. The caller holds mu.

@@ -71,7 +71,11 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		if id == nil { // names that stay are those on the token: the cluster may list them cut
 			id = keys[0].ID
 		}
-		return []hsm.Changed{{}}, token.Rename(ctx, keys[0], id, cmp.Or(label, keys[0].Label, keys[0].Alias))
+		err := token.Rename(ctx, keys[0], id, cmp.Or(label, keys[0].Label, keys[0].Alias))
+		if err == nil {
+			k.Changed(slot, "a key was renamed")
+		}
+		return []hsm.Changed{{}}, err
 	})
 }
 

@@ -136,7 +136,7 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 			return Created{}, err
 		}
 	}
-	err = i.do(ctx, slot, act, func(ctx context.Context) error {
+	err = i.change(ctx, slot, "a key from a file was stored", act, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
 		err := b.unwrap(ctx, token, transport, key)
 		if err == nil && b.Escrow {

@@ -256,7 +256,7 @@ func (i *Issuing) Issue(ctx context.Context, actor cluster.Actor, slot, fingerpr
 	}
 	// Where others approve this, it is the same act when it is repeated the next day, and for no other key.
 	detail := fmt.Sprintf("for key %q (fingerprint %s): subject %s, %s, valid for %s, signed by %s", h.key.Name(), keyforms.Fingerprint(h.key), t.Subject, o.Use, acts.Plural(o.Days, "day"), who)
-	return i.do(ctx, slot, acts.Act{Actor: actor, Name: "certificate.issue", Detail: detail, Kinds: []string{kindOfUse(o.Use)}, Key: h.named(), Signer: signs}, func(ctx context.Context) error {
+	return i.change(ctx, slot, "a certificate was created", acts.Act{Actor: actor, Name: "certificate.issue", Detail: detail, Kinds: []string{kindOfUse(o.Use)}, Key: h.named(), Signer: signs}, func(ctx context.Context) error {
 		c, err := signed(t, issuer, public, signer)
 		if err != nil {
 			return err
@@ -366,7 +366,7 @@ func (i *Issuing) Import(ctx context.Context, actor cluster.Actor, slot, fingerp
 		return acts.Refuse("the chain is broken: the certificate of %s was not signed by the certificate of its issuer in the file. Get the chain again from the CA", last.Subject)
 	}
 	detail := fmt.Sprintf("for key %q (fingerprint %s): subject %s, serial number %x, valid until %s, issued by %s", h.key.Name(), acts.Short(fingerprint), own.Subject, own.SerialNumber, day(own.NotAfter), own.Issuer)
-	return i.do(ctx, slot, acts.Act{Actor: actor, Name: "certificate.import", Detail: detail, Kinds: []string{kindOfUse(wantedBy(own).Use)}, Key: h.named()}, func(ctx context.Context) error { return h.store(ctx, chain) })
+	return i.change(ctx, slot, "a certificate from a file was stored", acts.Act{Actor: actor, Name: "certificate.import", Detail: detail, Kinds: []string{kindOfUse(wantedBy(own).Use)}, Key: h.named()}, func(ctx context.Context) error { return h.store(ctx, chain) })
 }
 
 // read reads a file with certificates. What the library says of some is not for people.

@@ -136,7 +136,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 		return Created{}, err
 	}
 	var key hsm.Key
-	err = i.do(ctx, slot, act, func(ctx context.Context) error {
+	err = i.change(ctx, slot, "a key was created", act, func(ctx context.Context) error {
 		if key, err = token.Generate(ctx, spec); err != nil {
 			return fmt.Errorf("the HSM did not create the key: %w", err)
 		}

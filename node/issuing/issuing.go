@@ -19,6 +19,8 @@ type Issuing struct {
 
 	Escrow Escrow // keeps the keys for which people want that
 
+	Changed func(slot, what string) // is told when a key or certificate was put on a token
+
 	mu sync.Mutex // one key is created or certified at a time, so that two people cannot take one name
 
 	watch sync.Mutex
@@ -40,12 +42,23 @@ type Escrow interface {
 }
 
 func New(h *acts.Host, slots Slots) *Issuing {
-	return &Issuing{h: h, slots: slots, seed: maphash.MakeSeed(), saw: map[string]watched{}}
+	return &Issuing{Changed: func(string, string) {}, h: h, slots: slots, seed: maphash.MakeSeed(), saw: map[string]watched{}}
 }
 
 // invalid refuses what somebody has entered.
 func invalid(format string, args ...any) error {
 	return acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(format, args...)})
+}
+
+// change is do for an act that changes what applications find on the token.
+func (i *Issuing) change(ctx context.Context, slot, what string, act acts.Act, f func(context.Context) error) error {
+	return i.do(ctx, slot, act, func(ctx context.Context) error {
+		err := f(ctx)
+		if err == nil {
+			i.Changed(slot, what)
+		}
+		return err
+	})
 }
 
 // do runs f as an act on a slot. It goes on when the person who asked is gone: a key would be there, and recorded as failed.

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -51,6 +52,8 @@ type Situation struct {
 	AppWaits map[string]string    // application -> what it waits for on this node
 	AppAgain map[string]time.Time // when a restart that failed is tried again on this node
 
+	AppHolds map[string]map[string]apps.Hold // application -> node -> why its restart is postponed
+
 	Coverage []coverage.KeyCoverage
 	Summary  coverage.Summary
 	Waiting  []keysync.Waiting // keys that do not travel before a person has said so
@@ -77,7 +80,9 @@ func (s *Source) Look(m *node.Member) *Situation {
 		Modules: m.Node().ModuleHealth(), Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(), Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
 		Coverage: list, Summary: summary, Turn: turn, Waiting: s.waiting.get(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, IdentityEnds: map[string]time.Time{}, Unnamed: map[string]string{}, ClockLimit: m.Settings.ClockLimit(),
 	}
+	v.AppHolds = map[string]map[string]apps.Hold{}
 	for name, a := range v.State.Apps {
+		v.AppHolds[name] = m.Apps.Holds(name)
 		if !a.On(v.Node) {
 			continue
 		}

@@ -71,6 +71,7 @@ var actWords = map[string]string{
 	"app.put":           "Application added or changed",
 	"app.remove":        "Application removed",
 	"app.run":           "Application restarted",
+	"app.turn":          "Turn to restart an application requested",
 	"app.restart":       "Application restart requested",
 	"app.deliver":       "Code delivered to an application",
 	"signing.add":       "Signing client added",
