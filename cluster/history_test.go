@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/keyferry/keyferry/internal/seed"
 )
 
 // What became of a deed.
@@ -54,10 +56,7 @@ var oneOrder = porcupine.NondeterministicModel{
 // it, and the audit trail has each act as often as it was done. "make soak" makes it longer; SEED repeats a run, as far as its
 // choices go.
 func TestHistories(t *testing.T) {
-	seed, rounds := rand.Uint64(), 3
-	if s := os.Getenv("KEYFERRY_SEED"); s != "" {
-		seed, _ = strconv.ParseUint(s, 10, 64)
-	}
+	seed, rounds := seed.For(t), 3
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {
 		rounds, _ = strconv.Atoi(s)
 	}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/seed"
 )
 
 // A soak is a cluster of three machines that suffer what is drawn at random, while programs that know nothing of it make keys
@@ -46,13 +48,12 @@ func TestSoak(t *testing.T) {
 		}
 		return n
 	}
-	rounds, seed := int(number("KEYFERRY_SOAK", 8)), number("KEYFERRY_SEED", mathrand.Uint64())
+	rounds := int(number("KEYFERRY_SOAK", 8))
 	limit, err := time.ParseDuration(envOr("KEYFERRY_TIME", "24h"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("KEYFERRY_SEED=%d", seed)
-	s := &soak{network: newNetwork(t), rand: mathrand.New(mathrand.NewPCG(seed, 0)), made: map[string]int{}, faults: map[string]int{}, acts: map[changed]*told{}}
+	s := &soak{network: newNetwork(t), rand: mathrand.New(mathrand.NewPCG(seed.For(t), 0)), made: map[string]int{}, faults: map[string]int{}, acts: map[changed]*told{}}
 	defer func() {
 		if t.Failed() {
 			t.Logf("the latest faults:\n%s", strings.Join(s.latest[max(0, len(s.latest)-8):], "\n"))
@@ -63,7 +64,7 @@ func TestSoak(t *testing.T) {
 		s.must(t, i, "", "slots", "create", "own", "--mode", "generated")
 	}
 	if s.slow = s.canSlow(); !s.slow {
-		t.Log("this kernel makes no slow links, so none are drawn")
+		t.Run("slow links", func(t *testing.T) { t.Skip("this kernel cannot slow down a link (netem)") })
 	}
 	const check = 25 // rounds; a fault that loses a key should be near
 	began := time.Now()

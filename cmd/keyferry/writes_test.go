@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/seed"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -203,18 +203,13 @@ func (w *writers) makeKey(node int) error {
 const mostWrites = 6
 
 // TestWrites has a node meet faults at every place where it writes, and looks after each whether all is as it was or as
-// it was to be. Each run tries one fault at each place, by chance; KEYFERRY_SEED repeats the choice. KEYFERRY_WRITES=all tries all, at each write of an act,
+// it was to be. Each run tries one fault at each place, chosen by the commit or by KEYFERRY_SEED. KEYFERRY_WRITES=all tries all, at each write of an act,
 // as "make crash" does; another value does so at places with such a name.
 func TestWrites(t *testing.T) {
 	t.Parallel()
 	w := newWriters(t)
 	which := os.Getenv("KEYFERRY_WRITES")
-	seed, err := strconv.ParseUint(envOr("KEYFERRY_SEED", fmt.Sprint(rand.Uint64())), 10, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("KEYFERRY_SEED=%d", seed)
-	chance := rand.New(rand.NewPCG(seed, 0))
+	chance := rand.New(rand.NewPCG(seed.For(t), 0))
 	for _, p := range places {
 		chosen, most := p.faults(), mostWrites
 		switch {
