@@ -28,6 +28,10 @@ type Config struct {
 	// 1 s, suits nodes in one data center or several.
 	Heartbeat time.Duration
 
+	// Silence is how long a majority must hear no leader before one of them stands for election without waiting for Heartbeat.
+	// The default, 250 ms, is also the minimum.
+	Silence time.Duration
+
 	// LeaderWait is how long Apply waits for a leader when there is none, and for this node to see what
 	// the leader did. The default, 5 s, covers an ordinary election.
 	LeaderWait time.Duration
@@ -85,10 +89,12 @@ type Cluster struct {
 // part is what there is once the node takes part.
 type part struct {
 	Network
-	raft   *raft.Raft
-	quiet  atomic.Int32    // ticks since this follower last heard a leader
-	ctx    context.Context // ends when its tasks are to end
-	cancel context.CancelFunc
+	raft  *raft.Raft
+	quiet atomic.Int32 // ticks since this follower last heard a leader
+
+	patience int32           // how many such ticks make a silent leader
+	ctx      context.Context // ends when its tasks are to end
+	cancel   context.CancelFunc
 }
 
 // version is a State and the news that there is a newer one.
@@ -195,7 +201,7 @@ func (c *Cluster) begin(n Network, bootstrap bool) error {
 		}
 	}
 	c.sender.begin(n.Node)
-	p := &part{Network: n}
+	p := &part{Network: n, patience: max(silentTicks, int32(c.cfg.Silence/listenTick))}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.raft, err = raft.NewRaft(conf, (*fsm)(c), log, termStore{c.store, c.log, p.ctx.Done()}, c.snaps, patient{n.Transport, c})
 	if err != nil {

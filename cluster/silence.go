@@ -57,7 +57,7 @@ func (c *Cluster) listen(p *part, w Watcher) {
 	var heard time.Time
 	var greeted []string
 	term, agreed, stood := p.raft.CurrentTerm(), 0, false
-	p.quiet.Store(silentTicks) // who has just started need not wait for a word
+	p.quiet.Store(p.patience) // who has just started need not wait for a word
 	for n := 0; ; n++ {
 		if others := p.others(); n%greetTicks == 0 || !slices.Equal(others, greeted) {
 			greeted = others
@@ -73,7 +73,7 @@ func (c *Cluster) listen(p *part, w Watcher) {
 			p.quiet.Add(1)
 		}
 		quiet := int(p.quiet.Load())
-		if s := p.silence(); s.Silent && s.Log > 0 && !stood && (quiet < eagerTicks || quiet%eagerTicks == 0) {
+		if s := p.silence(); s.Silent && s.Log > 0 && !stood && (quiet < eagerTicks+int(p.patience-silentTicks) || quiet%eagerTicks == 0) {
 			if place := c.place(p, w, false); place < 0 {
 				agreed = 0
 			} else if agreed++; agreed > place*staggerTicks {
@@ -105,7 +105,7 @@ func (c *Cluster) silence() Silence {
 
 // silence tells whether this node hears a leader.
 func (p *part) silence() Silence {
-	s := Silence{Term: p.raft.CurrentTerm(), Silent: p.quiet.Load() >= silentTicks}
+	s := Silence{Term: p.raft.CurrentTerm(), Silent: p.quiet.Load() >= p.patience}
 	switch p.raft.State() {
 	case raft.Leader:
 		s.Silent, s.Active = false, true

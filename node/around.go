@@ -39,7 +39,7 @@ func aroundSync(m *Member) keysync.Around {
 func aroundModules(m *Member) modules.Around {
 	n := m.node
 	around := modules.Around{All: n.running, Module: n.module, Health: n.ModuleHealth, Version: n.cfg.Version, Slots: m.Slots, Identity: m.Identity,
-		Registry: n.registry, Changed: func() { m.HSMs.Changed() }}
+		Registry: n.registry, Changed: func() { m.HSMs.Changed() }, SelfTest: n.cfg.SelfTest}
 	for _, c := range n.cfg.Modules {
 		around.Configured = append(around.Configured, modules.Entry{Name: c.Name, Library: c.Path})
 	}

@@ -80,6 +80,7 @@ func part(t testing.TB, f *backup.File, kind, code string) []byte {
 
 // TestBackup: a node backs itself up by schedule as soon as there is a recovery code, and what is in the file is what it knows.
 func TestBackup(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	m := newCluster(t, 1, withBackups(dir))[0]
 	newSlot(t, []*Member{m}, "payments", cluster.Generated)
@@ -145,6 +146,7 @@ func TestBackup(t *testing.T) {
 
 // TestBackupFaults: what goes wrong while a backup is created or stored is told, leaves nothing behind, and the next one is good.
 func TestBackupFaults(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	broken := errors.New("no space left on device")
 	var fails string
@@ -252,6 +254,7 @@ func TestScheduled(t *testing.T) {
 
 // TestBackupOnHangingDisk: a disk that never answers keeps neither the node from stopping, nor more than one backup waiting.
 func TestBackupOnHangingDisk(t *testing.T) {
+	t.Parallel()
 	writes, hangs := make(chan struct{}, 1), make(chan struct{})
 	defer close(hangs)
 	m := newCluster(t, 1, withBackups(t.TempDir()), func(c *Config) {

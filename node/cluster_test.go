@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -44,7 +43,8 @@ func testConfig(t testing.TB, dir, name string) Config {
 		Name: name, Dir: filepath.Join(dir, "data"), Version: "test", PeerListen: address, PeerAddress: address,
 		WebURL: "https://" + freeAddress(t), Modules: []ModuleConfig{{Name: "softhsm", Path: soft.Path, Env: soft.Env}},
 		RestartDir: filepath.Join(dir, "restart.d"), WeakHashes: true,
-		Log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})).With("node", name),
+		Heartbeat: nodetest.Heartbeat, Silence: nodetest.Silence, SelfTest: nodetest.SelfTestOnce(soft.Path),
+		Log: slog.New(slog.NewTextHandler(nodetest.Output(t), &slog.HandlerOptions{Level: level})).With("node", name),
 	}
 }
 
@@ -198,6 +198,7 @@ func ship(t testing.TB, from, to *Member, slot string, receivers ...string) cove
 		t.Fatal(err)
 	}
 	defer f.Close()
+	nodetest.CatchUp(t, from, to)
 	staged, err := to.Sync.Stage(t.Context(), console, f)
 	if err != nil {
 		t.Fatal(err)

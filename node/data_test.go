@@ -9,10 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -45,7 +47,10 @@ func testDataTravels(t *testing.T, members []*Member, label string) {
 	}
 	becomes := func(name, want string) {
 		t.Helper()
-		nodetest.Eventually(t, name+" is "+want, func() bool { return places(name) == want })
+		if !await.Within(time.Minute, func() bool { return places(name) == want }) {
+			p, err := members[2].Sync.Policy(label)
+			t.Fatalf("%s is %s, want %s. All objects: %+v, %v", name, places(name), want, p.Objects, err)
+		}
 	}
 	write(members[0], "large", strings.Repeat("v", hsm.MaxData+1))
 	write(members[0], "tax", "20 %", "--application-id", "1.2.3.4")

@@ -191,11 +191,7 @@ func joinByMistakes(t *testing.T, m *Member) {
 	}
 	elsewhere := httptest.NewTLSServer(http.NotFoundHandler())
 	defer elsewhere.Close()
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	silent.Close()
+	silent := freeAddress(t)
 	cfg, hold := testConfig(t, t.TempDir(), "node2"), make(chan struct{})
 	cfg.Fault = func(step string) {
 		if step == "join: connecting" {
@@ -207,7 +203,7 @@ func joinByMistakes(t *testing.T, m *Member) {
 	t.Cleanup(goOn)
 	for address, want := range map[string]string{
 		"": "address", "node1": "address", "https://node1:7443": "address",
-		elsewhere.Listener.Addr().String(): "not that of its console", silent.Addr().String(): "check that it runs",
+		elsewhere.Listener.Addr().String(): "not that of its console", silent: "check that it runs",
 	} {
 		if _, err := two.Entrance().Look(t.Context(), address); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("looking at %q: %v", address, err)

@@ -32,6 +32,7 @@ func besides(t *testing.T, name string, token *hsm.TokenInfo, tool *hsm.Config) 
 // TestKeptCode takes tokens of HSMs whose codes only the makers' tools can change. Their codes stay, and the slots open after a
 // restart all the same, until somebody has changed the code.
 func TestKeptCode(t *testing.T) {
+	t.Parallel()
 	for name, reason := range map[string]string{"nshield": "C_SetPIN", "cloudhsm": "C_SetPIN", "yubihsm2": "C_SetPIN", "sc-hsm": "too short"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -35,6 +35,11 @@ func TestEveryKindEveryWay(t *testing.T) {
 		}
 	}
 
+	if !hsmtest.SoftHSM27(t) {
+		t.Run("Ed25519", func(t *testing.T) {
+			t.Skip("SoftHSM before 2.7 cannot wrap these keys: set KEYFERRY_SOFTHSM to a newer library")
+		})
+	}
 	t.Run("package", func(t *testing.T) {
 		travellers(t, a, "demo", cluster.SyncPolicy{Mode: cluster.Automatic, Nodes: []string{"node1", "node2"}})
 		nodetest.Eventually(t, "node2 has signed a receipt for each key", func() bool {

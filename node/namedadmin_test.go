@@ -12,6 +12,7 @@ import (
 // TestNamedAdminToken founds clusters on HSMs where only the maker's tools create tokens. The node is told which one to use, and
 // opens it after a restart.
 func TestNamedAdminToken(t *testing.T) {
+	t.Parallel()
 	for name, refusal := range map[string]string{"nshield": "", "securosys": "", "cloudhsm": "cannot hold the identity"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

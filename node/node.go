@@ -76,6 +76,12 @@ type Config struct {
 
 	// SnapshotEvery is that of the cluster.Config.
 	SnapshotEvery time.Duration
+
+	// Heartbeat and Silence are those of the cluster.Config. Tests on busy machines lengthen them.
+	Heartbeat, Silence time.Duration
+
+	// SelfTest stands around the automatic self-test of a module's library, when it is set: tests share one result among their nodes.
+	SelfTest func(library string, test func() ([]hsm.Ability, error)) ([]hsm.Ability, error)
 }
 
 // unhindered is Config.Write where nobody sets it.

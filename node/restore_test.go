@@ -54,6 +54,7 @@ var anna = []restore.Credentials{{Name: "anna", Password: annasPassword}}
 
 // TestRestoreCluster: all nodes are lost. A new machine with a new HSM goes on with the file and the paper, and others join it.
 func TestRestoreCluster(t *testing.T) {
+	t.Parallel()
 	members := newCluster(t, 2)
 	newSlot(t, members, "payments", cluster.Generated)
 	old := members[0]
@@ -146,6 +147,7 @@ func TestRestoreCluster(t *testing.T) {
 
 // TestRestoreWithHSM: the disk is lost and the HSM is not. The slots open by themselves with the codes in the backup.
 func TestRestoreWithHSM(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t, t.TempDir(), "node1")
 	first := open(t, cfg)
 	if _, err := first.Found(t.Context(), console, "test"); err != nil {

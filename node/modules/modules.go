@@ -34,6 +34,8 @@ type Around struct {
 	Configured []Entry // modules of the configuration: name and library
 	Registry   *Registry
 	Changed    func() // other nodes have to be told of the HSMs here
+
+	SelfTest func(library string, test func() ([]hsm.Ability, error)) ([]hsm.Ability, error) // see node.Config; may be nil
 }
 
 // Slots are the slots of this node.

@@ -94,7 +94,7 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 	}
 	rec.Time = time.Now().UTC()
 	defer m.around.Slots.Reattest(mod.Name())
-	if rec.Abilities, err = mod.Token(serial).SelfTest(ctx); err != nil {
+	if rec.Abilities, err = m.selfTest(ctx, mod, serial); err != nil {
 		m.h.Log.Warn("the self-test of a module did not end", "module", mod.Name(), "error", err)
 		if old.Version != "" {
 			return
@@ -102,6 +102,14 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 		rec.Abilities, rec.Time = nil, time.Time{} // until it ends, the token counts as one that can do all
 	}
 	m.storeTest(mod.Name(), rec, names...)
+}
+
+func (m *Modules) selfTest(ctx context.Context, mod *hsm.Module, serial string) ([]hsm.Ability, error) {
+	test := func() ([]hsm.Ability, error) { return mod.Token(serial).SelfTest(ctx) }
+	if m.around.SelfTest != nil {
+		return m.around.SelfTest(mod.Path(), test)
+	}
+	return test()
 }
 
 // storeTest keeps the result of a self-test under each name.
