@@ -15,7 +15,7 @@ TEST_PKGS := curl iproute2 libnss3 libnss3-tools jose jq chromium fonts-inter de
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-packages test-daemons race soak crash upgrade-test short fuzz load bench bench-cluster bench-sizes sim size screenshots staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes race soak crash upgrade-test short fuzz load bench bench-cluster bench-sizes sim size screenshots staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -26,23 +26,49 @@ build: ## build bin/keyferry
 demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with an example key
 	$(BIN) demo --story --dir $(DEMO_DIR) --port-base $(PORT_BASE) --ready $(DEMO_DIR)/ready.json
 
-# Suites that start nodes run side by side only with four cores or more. With fewer, nodes miss their own deadlines.
-JOBS ?= $(shell test "$$(nproc)" -ge 4 && echo 3 || echo 1)
+# Tests that start nodes wait for them most of the time, so JOBS suites run at once, each with PARALLEL tests.
+CORES    := $(shell nproc)
+JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
+PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 
-test: deps-test vet ## every test: real modules, real processes, a real browser
-	@$(MAKE) --no-print-directory -j$(JOBS) --output-sync=target test-packages test-daemons staticcheck
-	@test "$$(id -u)" = 0 || echo "Skipped, because they need root: the tests with network namespaces, full disks, and searches of a daemon's memory."
+# The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
+SUITES  := test-daemons test-console test-nodes test-packages test-race-nodes
+RESULTS := bin/test-results
+REPORT  := bin/testreport
+GO_TEST  = $(REPORT) run $(RESULTS)/$@.json $(GO) test -json -vet=off -parallel $(PARALLEL) -timeout 40m
 
-# Most tests wait for nodes most of the time, so several run at once. The packages that take longest begin first. Those that start
-# nodes run without the race detector: it makes them too slow. `make race` does that.
-NODES := ./webconf ./node
-test-packages: export GOGC := 400 # memory for time: the compiler and the tests of pages spend a fifth of theirs on collecting garbage
-test-packages:
-	$(GO) test -p $(JOBS) -parallel 6 -timeout 40m $(NODES)
-	$(GO) test $(RACE) -parallel 6 -timeout 20m $$($(GO) list ./... | grep -v -e '/cmd/keyferry$$' -e '/webconf$$' -e '/node$$')
+test: deps-test vet $(REPORT) ## every test: real modules, real processes, a real browser
+	@rm -f $(RESULTS)/*.json
+	@$(MAKE) --no-print-directory -k -j$(JOBS) $(SUITES) staticcheck; status=$$?; \
+		$(REPORT) sum $(SUITES:%=$(RESULTS)/%.json) && exit $$status
+
+$(SUITES): $(REPORT) | $(RESULTS)
+$(RESULTS):
+	@mkdir -p $@
+$(REPORT): $(wildcard internal/testreport/*.go)
+	$(GO) build -o $@ ./internal/testreport
+
+# Memory for time. Not for the daemons, whose tests measure their memory.
+vet staticcheck $(filter-out test-daemons,$(SUITES)): export GOGC := 400
 
 test-daemons:
-	$(GO) test -timeout 40m ./cmd/keyferry
+	$(GO_TEST) ./cmd/keyferry
+
+test-console:
+	$(GO_TEST) ./webconf
+
+test-nodes:
+	$(GO_TEST) ./node
+
+test-packages:
+	$(GO_TEST) $(RACE) $$($(GO) list ./... | grep -v -e '/cmd/keyferry$$' -e '/webconf$$' -e '/node$$')
+
+# The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
+# automatic synchronization, a lost majority and a restart.
+RACE_NODES := TestTravel|TestDeletionsFollow|TestWithoutQuorum|TestRestart
+test-race-nodes:
+	@for name in $(subst |, ,$(RACE_NODES)); do grep -q "^func $$name(" node/*_test.go || { echo "RACE_NODES: there is no $$name"; exit 1; }; done
+	$(GO_TEST) $(RACE) -run '^($(RACE_NODES))$$' ./node
 
 race: deps-test ## every test with the race detector, also those of the daemons
 	$(GO) test $(RACE) -timeout 40m ./...

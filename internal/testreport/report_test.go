@@ -1,0 +1,71 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestSample is what the other tests run and report on.
+func TestSample(t *testing.T) {
+	switch os.Getenv("SAMPLE") {
+	case "skips":
+		t.Run("good", func(t *testing.T) { t.Log("chatter") })
+		t.Run("absent", func(t *testing.T) { t.Skip("no such device") })
+	case "fails":
+		t.Error("two and two are five")
+	case "crashes":
+		t.Log("last words")
+		os.Exit(3)
+	default:
+		if got := reason([]string{"--- SKIP: TestSample (0.00s)\n"}); got != "no reason given" {
+			t.Errorf("a skip without a message: %q", got)
+		}
+	}
+}
+
+func TestReport(t *testing.T) {
+	for _, c := range []struct {
+		sample, shown, summary string
+		fails                  bool
+	}{
+		{"skips", "PASS", "sample TestSample/absent: no such device\n\n2 passed, 0 failed, 1 skipped\n", false},
+		{"fails", "two and two are five", "Failed:\n  sample TestSample\n\n0 passed, 1 failed, 0 skipped\n", true},
+		{"crashes", "last words", "Failed:\n  sample TestSample\n\n0 passed, 1 failed, 0 skipped\n", true},
+	} {
+		file := filepath.Join(t.TempDir(), "events.json")
+		cmd := exec.Command("go", "tool", "test2json", "-p", "sample", os.Args[0], "-test.v=test2json", "-test.run=^TestSample$")
+		cmd.Env = append(os.Environ(), "SAMPLE="+c.sample)
+		var shown, summary strings.Builder
+		if err := run(&shown, file, cmd); (err != nil) != c.fails || !strings.Contains(shown.String(), c.shown) || strings.Contains(shown.String(), "chatter") {
+			t.Errorf("%s: run: %v\n%s", c.sample, err, &shown)
+		}
+		if err := sum(&summary, []string{file}); (err != nil) != c.fails || !strings.HasSuffix(summary.String(), c.summary) {
+			t.Errorf("%s: sum: %v\n%s", c.sample, err, &summary)
+		}
+	}
+}
+
+// A suite that did not run to its end is never green.
+func TestNoResults(t *testing.T) {
+	for name, events := range map[string]string{
+		"empty":        "",
+		"cut off":      `{"Action":"start","Package":"p"}`,
+		"not compiled": `{"Action":"build-fail","ImportPath":"p"}` + "\n" + `{"Action":"start","Package":"p"}` + "\n" + `{"Action":"fail","Package":"p"}`,
+		"missing":      "",
+	} {
+		file := filepath.Join(t.TempDir(), "events.json")
+		if name != "missing" {
+			if err := os.WriteFile(file, []byte(events), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var summary strings.Builder
+		if err := sum(&summary, []string{file}); !errors.Is(err, errFailed) || !strings.HasSuffix(summary.String(), "0 passed, 1 failed, 0 skipped\n") {
+			t.Errorf("%s: %v\n%s", name, err, &summary)
+		}
+	}
+}
