@@ -15,7 +15,7 @@ TEST_PKGS := curl iproute2 libnss3 libnss3-tools jose jq chromium fonts-inter de
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes race soak crash upgrade-test short fuzz load bench bench-cluster bench-sizes sim size screenshots staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes sim size screenshots staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -78,6 +78,9 @@ soak: deps-test ## faults at random: histories of many clients, changes to token
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestOnlyWhatIsNamed$$' -timeout 50h ./hsm
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms)$$' -timeout 50h ./node
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry
+
+java-keys: deps-test ## Java creates KEYS (default 200) RSA and EC keys on three nodes that sign meanwhile; each must work on each node
+	KEYFERRY_JAVA_KEYS=$(or $(KEYS),200) $(GO) test -run '^TestJavaKeys$$' -count=1 -v -timeout 2h ./node
 
 upgrade-test: deps-test ## upgrade three real nodes from the program of commit OLD to this one, one after the other; in 4 minutes
 	@test -n "$(OLD)" || { echo "say which commit: make upgrade-test OLD=b7f3075"; exit 2; }
