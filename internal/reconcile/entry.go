@@ -1,0 +1,163 @@
+// Package reconcile decides what the copies of a key are called and which certificates they have. It is pure: it sees digests and
+// versions, never a token, a clock or the network. DESIGN.md explains the rule.
+package reconcile
+
+import (
+	"slices"
+	"strings"
+)
+
+// A Version is the index of the log entry that reported a change. Zero means that nobody has changed the part since it was first seen.
+type Version uint64
+
+// Versions that are no index of a report: the first entries of a log create the cluster.
+const (
+	superseded Version = 1         // a name from an old package, of which it is only known that it was changed again
+	inherited  Version = 2         // the last change before protocol 4
+	Pending    Version = 1<<53 - 1 // a change that is not in the log yet; see Encoded.Stamp
+)
+
+// A Name is an ID or a label.
+type Name struct {
+	Digest  string  `json:"digest"`
+	Version Version `json:"version,omitempty"`
+}
+
+// after reports whether n replaces other. Only names that nobody has ever changed are not ordered.
+func (n Name) after(other Name) bool {
+	return n.Version > other.Version || n.Version == other.Version && n.Version > 0 && n.Digest > other.Digest
+}
+
+// Public is the Digest of the public key object.
+const Public = "public"
+
+// An Object is the public key object of a key, or one of its own certificates.
+type Object struct {
+	Digest string `json:"digest"`
+	Label  Name   `json:"label,omitzero"`
+	// Origin is what Label was at first. Certificates that were given the same label share it, and are renamed together.
+	Origin   Name    `json:"origin,omitzero"`
+	Added    Version `json:"added,omitempty"`
+	Removed  Version `json:"removed,omitempty"`  // zero while it is on the token
+	Replaced bool    `json:"replaced,omitempty"` // it was removed in favor of another certificate, so all nodes remove it
+}
+
+// Held reports whether the object is on the token.
+func (o Object) Held() bool { return o.Digest != "" && o.Removed == 0 }
+
+func (o Object) certificate() bool { return o.Digest != Public }
+
+// An Issuer is a certificate in the chain of a key. Keys share issuers, so these are only ever added, and their names do not count.
+type Issuer struct {
+	Digest  string `json:"digest"`
+	Subject string `json:"subject,omitempty"` // digest; a renewed issuer has the same
+}
+
+// An Entry is what programs find a key by on one token, with the version of each part.
+type Entry struct {
+	ID      Name     `json:"id"`
+	Label   Name     `json:"label"`
+	Objects []Object `json:"objects,omitempty"` // ordered by digest; includes removed ones
+	Issuers []Issuer `json:"issuers,omitempty"` // the nearest first
+	Dropped []Issuer `json:"dropped,omitempty"` // issuers that were deleted from the token, oldest first
+	// Crowded is set if the key has more certificates than a package holds. Objects and Issuers are then not kept current.
+	Crowded bool `json:"crowded,omitempty"`
+}
+
+// Object returns the object with a digest, or the zero Object.
+func (e Entry) Object(digest string) Object {
+	if i, found := e.search(digest); found {
+		return e.Objects[i]
+	}
+	return Object{}
+}
+
+// Put adds an object, or replaces the one with its digest.
+func (e *Entry) Put(o Object) {
+	if i, found := e.search(o.Digest); found {
+		e.Objects[i] = o
+	} else {
+		e.Objects = slices.Insert(e.Objects, i, o)
+	}
+}
+
+func (e *Entry) forget(digest string) {
+	if i, found := e.search(digest); found {
+		e.Objects = slices.Delete(e.Objects, i, i+1)
+	}
+}
+
+func (e Entry) search(digest string) (int, bool) {
+	return slices.BinarySearchFunc(e.Objects, digest, func(o Object, digest string) int { return strings.Compare(o.Digest, digest) })
+}
+
+// HasIssuer reports whether a certificate is in the chain of the key.
+func (e Entry) HasIssuer(digest string) bool { return contains(e.Issuers, digest) }
+
+func contains(list []Issuer, digest string) bool {
+	return slices.ContainsFunc(list, func(i Issuer) bool { return i.Digest == digest })
+}
+
+// held returns the objects that are on the token.
+func (e Entry) held() []Object {
+	return slices.DeleteFunc(slices.Clone(e.Objects), func(o Object) bool { return !o.Held() })
+}
+
+// certificates returns the key's own certificates that are on the token.
+func (e Entry) certificates() []Object {
+	return slices.DeleteFunc(e.held(), func(o Object) bool { return !o.certificate() })
+}
+
+// keeps reports whether e has all own certificates that other has.
+func (e Entry) keeps(other Entry) bool {
+	return !slices.ContainsFunc(other.Objects, func(o Object) bool { return o.Held() && o.certificate() && !e.Object(o.Digest).Held() })
+}
+
+// Same reports whether two entries describe the same objects under the same names, whatever their versions.
+func (e Entry) Same(other Entry) bool {
+	return e.ID.Digest == other.ID.Digest && e.Label.Digest == other.Label.Digest &&
+		slices.EqualFunc(e.held(), other.held(), func(a, b Object) bool { return a.Digest == b.Digest && a.Label.Digest == b.Label.Digest }) &&
+		len(e.Issuers) == len(other.Issuers) && !slices.ContainsFunc(e.Issuers, func(i Issuer) bool { return !other.HasIssuer(i.Digest) })
+}
+
+func (e Entry) clone() Entry {
+	e.Objects, e.Issuers, e.Dropped = slices.Clone(e.Objects), slices.Clone(e.Issuers), slices.Clone(e.Dropped)
+	return e
+}
+
+// versions returns the addresses of all versions in the entry.
+func (e *Entry) versions() []*Version {
+	list := []*Version{&e.ID.Version, &e.Label.Version}
+	for i := range e.Objects {
+		o := &e.Objects[i]
+		list = append(list, &o.Label.Version, &o.Origin.Version, &o.Added, &o.Removed)
+	}
+	return list
+}
+
+// Stamp returns the entry with no version later than now.
+func (e Entry) Stamp(now Version) Entry {
+	e = e.clone()
+	for _, v := range e.versions() {
+		*v = min(*v, now)
+	}
+	return e
+}
+
+// Latest returns the last version that is not Pending.
+func (e Entry) Latest() (latest Version) {
+	for _, v := range e.versions() {
+		if *v != Pending {
+			latest = max(latest, *v)
+		}
+	}
+	return latest
+}
+
+// Undelete returns the entry without the deletions that were made on its token, so that the objects are copied back.
+func (e Entry) Undelete() Entry {
+	e = e.clone()
+	e.Objects = slices.DeleteFunc(e.Objects, func(o Object) bool { return !o.Held() && !o.Replaced })
+	e.Dropped = nil
+	return e
+}

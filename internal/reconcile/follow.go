@@ -1,0 +1,139 @@
+package reconcile
+
+import "slices"
+
+// Follow returns what a copy becomes with a package that contains offered. Only parts that the goal has are taken, so a package
+// can be outdated in any way. A sender calls it to learn whether its package would help, a receiver to change its token.
+func (g Goal) Follow(mine, offered Entry) Entry {
+	to := mine.clone()
+	to.ID, to.Label = follow(mine.ID, g.ID, offered.ID), follow(mine.Label, g.Label, offered.Label)
+	if mine.Crowded || offered.Crowded {
+		return to
+	}
+	labels := slices.Concat(mine.held(), offered.held())
+	for _, want := range g.held() {
+		o := mine.Object(want.Digest)
+		if !o.Held() {
+			brought := offered.Object(want.Digest)
+			if !brought.Held() || deleted(o, want) {
+				continue
+			}
+			o = Object{Digest: want.Digest, Label: g.unchanged(brought), Origin: want.Origin}
+		}
+		if (o.Label.Digest == want.Label.Digest || want.Label.after(o.Label)) &&
+			slices.ContainsFunc(labels, func(l Object) bool { return l.Label.Digest == want.Label.Digest }) {
+			o.Label, o.Origin = want.Label, want.Origin
+		}
+		o.Added = want.Added
+		to.Put(o)
+	}
+	g.remove(&to, offered)
+	lacking, _ := g.issuers(to)
+	for _, i := range offered.Issuers {
+		if contains(lacking, i.Digest) {
+			to.Issuers = append(to.Issuers, i)
+		}
+	}
+	return to
+}
+
+func follow(mine, want, offered Name) Name {
+	if want.after(mine) && (want.Digest == offered.Digest || want.Digest == mine.Digest) {
+		return want
+	}
+	return mine
+}
+
+// deleted reports whether an object was deleted on its token, and has not been added anywhere since.
+func deleted(mine, want Object) bool { return mine.Removed != 0 && mine.Removed >= want.Added }
+
+// remove takes the certificates out that the goal and the sender no longer have. A replaced certificate stays until the
+// token has a current one.
+func (g Goal) remove(to *Entry, offered Entry) {
+	current := slices.ContainsFunc(to.certificates(), func(o Object) bool { return g.Object(o.Digest).Held() })
+	for _, gone := range g.Objects {
+		held := to.Object(gone.Digest).Held()
+		switch {
+		case gone.Held() || offered.Object(gone.Digest).Held():
+		case gone.Replaced && held && current:
+			to.Put(gone)
+		case !gone.Replaced && held: // not remembered, so that it returns if its deletion is undone
+			to.forget(gone.Digest)
+		}
+	}
+}
+
+// A Part is what a Difference is about.
+type Part int
+
+// The parts of an entry.
+const (
+	PartID Part = iota
+	PartLabel
+	PartPublic
+	PartCertificate
+	PartIssuer
+)
+
+// A Kind says how a part differs.
+type Kind int
+
+// The kinds of differences.
+const (
+	Lacking  Kind = iota // the object is not on the token
+	Renamed              // its name was changed on another node
+	Disputed             // it has had different names from the start, so no node follows another
+	Obsolete             // the certificate was replaced or deleted on another node
+	Deleted              // the object was deleted from this token, and is not copied back
+)
+
+// A Difference is one way in which a copy is not like the goal.
+type Difference struct {
+	Part   Part
+	Kind   Kind
+	Digest string // of a certificate
+}
+
+// Compare returns how a copy differs from the goal.
+func (g Goal) Compare(mine Entry) (list []Difference) {
+	name := func(part Part, digest string, have, want Name) {
+		switch {
+		case have.Digest == want.Digest:
+		case want.after(have):
+			list = append(list, Difference{part, Renamed, digest})
+		default:
+			list = append(list, Difference{part, Disputed, digest})
+		}
+	}
+	name(PartID, "", mine.ID, g.ID)
+	name(PartLabel, "", mine.Label, g.Label)
+	if mine.Crowded {
+		return list
+	}
+	to := g.Follow(mine, g.Entry)
+	for _, want := range g.Objects {
+		part, o := PartCertificate, mine.Object(want.Digest)
+		if !want.certificate() {
+			part = PartPublic
+		}
+		switch then := to.Object(want.Digest); {
+		case o.Held() && !then.Held():
+			list = append(list, Difference{part, Obsolete, want.Digest})
+		case !want.Held():
+		case o.Held():
+			name(part, want.Digest, o.Label, want.Label)
+		case then.Held():
+			list = append(list, Difference{part, Lacking, want.Digest})
+		default:
+			list = append(list, Difference{part, Deleted, want.Digest})
+		}
+	}
+	lacking, deleted := g.issuers(to)
+	for _, i := range lacking {
+		list = append(list, Difference{PartIssuer, Lacking, i.Digest})
+	}
+	for _, i := range deleted {
+		list = append(list, Difference{PartIssuer, Deleted, i.Digest})
+	}
+	return list
+}

@@ -1,0 +1,202 @@
+package reconcile
+
+import (
+	"cmp"
+	"slices"
+)
+
+// The functions here give versions to what a node sees on its token. seen has no versions and no removed objects.
+
+// First returns the entry of a copy that the node has not listed before. It may come from an old package or a backup, so nothing
+// in it counts as a change.
+func (g Goal) First(seen Entry) Entry {
+	e := seen.clone()
+	e.ID, e.Label = known(seen.ID, g.ID), known(seen.Label, g.Label)
+	for i, o := range e.Objects {
+		if want := g.Object(o.Digest); want.Held() {
+			e.Objects[i].Added, e.Objects[i].Origin = want.Added, want.Origin
+		}
+		e.Objects[i].Label = g.unchanged(o)
+	}
+	g.remember(&e)
+	return e
+}
+
+// Observe returns the entry of a copy that was base before. Each part that has changed is Pending, unless it has become like
+// the goal.
+func (g Goal) Observe(base, seen Entry) Entry {
+	e := base.clone()
+	e.ID, e.Label, e.Crowded = observe(base.ID, seen.ID, g.ID), observe(base.Label, seen.Label, g.Label), seen.Crowded
+	if seen.Crowded {
+		return e
+	}
+	renewed := false
+	for _, s := range seen.Objects {
+		o, want := base.Object(s.Digest), g.Object(s.Digest)
+		if o.Digest == "" || o.Replaced {
+			o = Object{Digest: s.Digest, Added: Pending}
+		}
+		o.Removed = 0 // programs delete an object and create it again to rename it; that is no later addition
+		if want.Held() && (o.Added == Pending || want.Added > o.Added) {
+			o.Added = want.Added
+		}
+		renewed = renewed || o.certificate() && o.Added == Pending && !base.Object(s.Digest).Held()
+		e.Put(o)
+	}
+	g.observeLabels(&e, base, seen)
+	certified := len(seen.certificates()) > 0
+	for i, o := range e.Objects {
+		switch {
+		case seen.Object(o.Digest).Held() || o.Replaced:
+		case o.certificate() && (o.Held() && certified || renewed):
+			e.Objects[i] = Object{Digest: o.Digest, Removed: Pending, Replaced: true}
+		case o.Held():
+			e.Objects[i].Removed = Pending
+		}
+	}
+	e.observeIssuers(base, seen)
+	g.remember(&e)
+	return e
+}
+
+func observe(base, seen, want Name) Name {
+	switch {
+	case seen.Digest == want.Digest && (want.after(base) || base.Digest == ""):
+		return want
+	case seen.Digest == base.Digest:
+		return base
+	}
+	return Name{seen.Digest, Pending}
+}
+
+// observeLabels sets the labels of the objects on the token. Objects with one origin always have the same label.
+func (g Goal) observeLabels(e *Entry, base, seen Entry) {
+	before := base.certificates()
+	if len(before) == 0 { // a renewal may begin with the deletion
+		before = base.Objects
+	}
+	labels := map[Name]string{} // by origin
+	var changed []Object
+	for _, s := range seen.Objects {
+		o, want := e.Object(s.Digest), g.Object(s.Digest)
+		if i := slices.IndexFunc(before, func(b Object) bool { return b.Label.Digest == s.Label.Digest }); i >= 0 && o.Label.Digest == "" {
+			o.Label, o.Origin = before[i].Label, before[i].Origin
+		}
+		switch label := observe(o.Label, s.Label, want.Label); {
+		case label.Version == Pending && label.Digest != o.Label.Digest:
+			o.Label = label
+			changed = append(changed, o)
+			continue
+		case label != o.Label:
+			o.Label, o.Origin = label, want.Origin
+		}
+		labels[o.Origin] = o.Label.Digest
+		e.Put(o)
+	}
+	// Renamed objects come first, so that a new one with their new label joins them.
+	slices.SortStableFunc(changed, func(a, b Object) int { return cmp.Compare(len(b.Origin.Digest), len(a.Origin.Digest)) })
+	for i, o := range changed {
+		if j := slices.IndexFunc(changed[:i], func(c Object) bool { return c.Label == o.Label }); j >= 0 && o.Origin.Digest == "" {
+			o.Origin = changed[j].Origin
+		}
+		if other, taken := labels[o.Origin]; o.Origin.Digest == "" || taken && other != o.Label.Digest {
+			o.Origin = o.Label
+		}
+		labels[o.Origin], changed[i] = o.Label.Digest, o
+		e.Put(o)
+	}
+}
+
+// observeIssuers notes which issuers were deleted. One that leaves the chain together with an own certificate may still be on the token.
+func (e *Entry) observeIssuers(base, seen Entry) {
+	e.Issuers = seen.Issuers
+	if seen.keeps(base) {
+		e.Dropped = append(e.Dropped, base.Issuers...)
+	}
+	e.Dropped = slices.DeleteFunc(e.Dropped, func(i Issuer) bool { return seen.HasIssuer(i.Digest) })
+	e.Dropped = e.Dropped[max(0, len(e.Dropped)-maxRemoved):]
+}
+
+// remember adds the certificates that were replaced on other nodes, so that this one can pass the replacement on. Where room runs
+// out, it keeps those that some node still has, and then the latest.
+func (g Goal) remember(e *Entry) {
+	for _, gone := range g.Objects {
+		if o := e.Object(gone.Digest); gone.Replaced && !o.Held() && (!o.Replaced || o.Removed == Pending || o.Removed < gone.Removed) {
+			e.Put(gone)
+		}
+	}
+	removed := slices.DeleteFunc(slices.Clone(e.Objects), Object.Held)
+	if len(removed) <= maxRemoved {
+		return
+	}
+	need := func(o Object) Version {
+		if g.lingers(o.Digest) {
+			return Pending + 1
+		}
+		return o.Removed
+	}
+	slices.SortStableFunc(removed, func(a, b Object) int { return cmp.Compare(need(b), need(a)) })
+	for _, o := range removed[maxRemoved:] {
+		e.forget(o.Digest)
+	}
+}
+
+// A Change is what a node writes to its token in order to follow other nodes. The node stores it first, so that it does not take
+// its own writes for those of a program, also after a crash.
+type Change struct {
+	From Encoded `json:"from"`
+	To   Encoded `json:"to"`
+}
+
+// Reached returns how far the change has come, as the base for Observe. Anything else in seen was changed by a program.
+// stored reports whether a certificate is on the token under any ID.
+func (c Change) Reached(seen Entry, stored func(digest string) bool) Entry {
+	return c.reached(seen, stored, false)
+}
+
+// ReadBack is Reached right after the writes. A name that is neither the old nor the new one is then what the module has made of
+// the new one. It keeps the old version, so that it is not copied to other nodes.
+func (c Change) ReadBack(seen Entry, stored func(digest string) bool) Entry {
+	return c.reached(seen, stored, true)
+}
+
+func (c Change) reached(seen Entry, stored func(string) bool, readBack bool) Entry {
+	from, to := c.From.Decode(), c.To.Decode()
+	name := func(old, intended, is Name) Name {
+		switch {
+		case is.Digest == intended.Digest:
+			return intended
+		case readBack && old.Digest != intended.Digest:
+			return Name{is.Digest, old.Version}
+		}
+		return cmp.Or(old, intended)
+	}
+	e := from.clone()
+	e.ID, e.Label = name(from.ID, to.ID, seen.ID), name(from.Label, to.Label, seen.Label)
+	if seen.Crowded {
+		return e
+	}
+	moved := from.ID.Digest != to.ID.Digest && seen.ID.Digest != to.ID.Digest // objects may have the new ID, and the key not yet
+	for _, o := range slices.Concat(from.Objects, to.Objects) {
+		old, intended, is := from.Object(o.Digest), to.Object(o.Digest), seen.Object(o.Digest)
+		switch {
+		case intended.Held() && is.Held():
+			if !old.Held() {
+				old = Object{}
+			}
+			if label := name(old.Label, intended.Label, is.Label); label != intended.Label {
+				intended.Label, intended.Origin = label, cmp.Or(old.Origin, label)
+			}
+			e.Put(intended)
+		case !old.Held() || is.Held():
+		case intended.Replaced:
+			e.Put(intended)
+		case !intended.Held() || moved && (!o.certificate() || stored(o.Digest)):
+			e.forget(o.Digest)
+		}
+	}
+	if moved || !e.keeps(from) {
+		e.Issuers = seen.Issuers
+	}
+	return e
+}
