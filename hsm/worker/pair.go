@@ -116,6 +116,9 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 	case o.kind == "":
 		return pairing{doubt: hsm.Doubt{Code: hsm.DoubtNames}}
 	case o.kind == pubkey.RSA:
+		if public := publicOf(o); public != nil {
+			return found(public)
+		}
 		if public := on.modulus(o.values[pkcs11.CKA_MODULUS]); public != nil {
 			return found(public)
 		}
