@@ -15,7 +15,7 @@ TEST_PKGS := curl iproute2 libnss3 libnss3-tools jose jq chromium fonts-inter de
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes sim size screenshots staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-model race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes sim size screenshots staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -32,7 +32,7 @@ JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
 PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 
 # The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
-SUITES  := test-daemons test-console test-nodes test-packages test-race-nodes
+SUITES  := test-daemons test-console test-nodes test-packages test-race-nodes test-model
 RESULTS := bin/test-results
 REPORT  := bin/testreport
 GO_TEST  = $(REPORT) run $(RESULTS)/$@.json $(GO) test -json -vet=off -parallel $(PARALLEL) -timeout 40m
@@ -60,8 +60,12 @@ test-console:
 test-nodes:
 	$(GO_TEST) ./node
 
+# The model of package reconcile runs on one goroutine, so the race detector would only make it slow.
+test-model:
+	$(GO_TEST) ./internal/reconcile/model
+
 test-packages:
-	$(GO_TEST) $(RACE) $$($(GO) list ./... | grep -v -e '/cmd/keyferry$$' -e '/webconf$$' -e '/node$$')
+	$(GO_TEST) $(RACE) $$($(GO) list ./... | grep -v -e '/cmd/keyferry$$' -e '/webconf$$' -e '/node$$' -e '/model$$')
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
@@ -76,7 +80,8 @@ race: deps-test ## every test with the race detector, also those of the daemons
 soak: deps-test ## faults at random: histories of many clients, changes to tokens full of odd objects, programs that rename and renew, then real daemons; ROUNDS of each (default 500), or TIME (10m); SEED repeats a run
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHistories$$' -timeout 50h ./cluster
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestOnlyWhatIsNamed$$' -timeout 50h ./hsm
-	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms)$$' -timeout 50h ./node
+	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -timeout 50h ./node
+	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/reconcile/model
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry
 
 java-keys: deps-test ## Java creates KEYS (default 200) RSA and EC keys on three nodes that sign meanwhile; each must work on each node

@@ -310,7 +310,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 			inv.stay(fp)
 			if bare { // the certificates beside it elsewhere come back
 				h := inv.Keys[fp]
-				h.CertsGone, h.StoredSince = "", time.Time{}
+				h.undelete(m.Time)
 				inv.Keys = with(inv.Keys, fp, h)
 			}
 			if gone && len(s.policiesOn(&RestoreKeys{Slot: c.Slot, Node: node, Keys: c.Keys}, m.Actor, m.Node)) == 0 {

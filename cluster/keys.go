@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/reconcile"
 )
 
 // Inventory is what one node holds in one slot.
@@ -50,12 +52,14 @@ type Held struct {
 	Since        time.Time `json:"since"`                      // when the node first reported it
 
 	CertsGone  Certs     `json:"certs_gone,omitempty"` // certificates that were beside it, and were removed here; oldest first since protocol 3
-	CertsSince time.Time `json:"certs_since,omitzero"` // when Certs changed last
+	CertsSince time.Time `json:"certs_since,omitzero"` // when Certs or Entry changed last
 
 	Stored      string    `json:"stored,omitempty" since:"3"`      // digest of its names, public key object and certificates; see stored.go
 	StoredSince time.Time `json:"stored_since,omitzero" since:"3"` // when somebody changed them last; zero: nobody has
 
 	Use string `json:"use,omitempty" since:"3"` // UseCA or UseOCSP, by its certificate or as its creator has said; empty: another one
+
+	Entry reconcile.Encoded `json:"entry,omitzero" since:"4"` // its names and objects, each with a version; see entries.go
 }
 
 // Classes of keys.
@@ -69,7 +73,7 @@ func (h *Held) validate() error {
 		checkLine("key type", h.Type, maxKeyType), checkID("key id", h.ID, maxKeyID), checkBlob("key label", h.Label, maxKeyLabel), checkBlob("obstacle", h.Obstacle, maxText),
 		checkRange("number of certificates", h.Certificates, 0, maxBeside), h.checkCerts(),
 		checkText("attributes", h.Traits, maxTraits), checkMatch("digest of what is stored", h.Stored, hexPattern, "hexadecimal digits in lower case are needed"),
-		checkBlob("digest of what is stored", h.Stored, maxStored), checkOneOf("use of a key", h.Use, "", UseCA, UseOCSP)); err != nil {
+		checkBlob("digest of what is stored", h.Stored, maxStored), checkOneOf("use of a key", h.Use, "", UseCA, UseOCSP), h.Entry.Validate()); err != nil {
 		return errorf(Invalid, "key %q: %v", clip(h.Fingerprint), err)
 	}
 	return nil
@@ -134,13 +138,17 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 		}
 		for _, h := range c.Put {
 			old, was := held.Keys[h.Fingerprint]
+			if h.outdated(old) {
+				continue
+			}
 			if h.Since = m.Time; was {
 				h.Since = old.Since
 			}
 			h.changed(old, m.Time)
-			h.stored(old, m.Time)
-			if !was {
-				s.inherit(c.Slot, &h)
+			if h.Entry.IsZero() {
+				s.stored(c.Slot, &h, old, m.Time)
+			} else {
+				s.stamp(c.Slot, &h, old, m.Time)
 			}
 			h = s.shared(c.Slot, h)
 			keys[h.Fingerprint] = h

@@ -2,12 +2,12 @@ package cluster
 
 import "time"
 
-// Programs find a key by its names, its public key object and its certificates. When one of these is changed on a node, the
-// others follow: the last change counts.
+// In protocol 3, one digest and one time cover the names, the public key object and the certificates of a key, and the last change
+// counts. Protocol 4 gives each its own version (entries.go).
 
 // stored notes when a report changed how a key is stored. A node that has followed another one says since when it is so there;
 // one that only begins to tell has changed nothing.
-func (h *Held) stored(old Held, at time.Time) {
+func (s *State) stored(slot string, h *Held, old Held, at time.Time) {
 	switch {
 	case h.Stored == old.Stored && h.StoredSince.IsZero():
 		h.StoredSince = old.StoredSince
@@ -15,6 +15,9 @@ func (h *Held) stored(old Held, at time.Time) {
 		h.StoredSince = at
 	case h.StoredSince.IsZero() && h.Stored != "" && old.Stored != "":
 		h.StoredSince = at
+	}
+	if old.Fingerprint == "" {
+		s.inherit(slot, h)
 	}
 }
 

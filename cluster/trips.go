@@ -30,6 +30,8 @@ type parcel struct {
 	read time.Time // it holds no change that was reported later
 	keys []string
 	to   map[string]Trip // by receiver
+
+	receipts map[string]Receipt
 }
 
 // Trips finds the packages with some keys of a slot. It costs as much as there are keys in the remembered packages of
@@ -43,7 +45,7 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 		if len(keys) == 0 || p.Slot != slot || !p.Auto {
 			continue
 		}
-		t := &parcel{read: p.Created, to: map[string]Trip{}}
+		t := &parcel{read: p.Created, to: map[string]Trip{}, receipts: p.Receipts}
 		if !p.Listed.IsZero() && p.Listed.Before(p.Created) {
 			t.read = p.Listed
 		}
@@ -71,21 +73,35 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 // change at since.
 func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
-		one, is := p.to[node]
-		switch {
-		case !is || p.read.Before(since):
-		case one.Package != "":
-			if trip.Package == "" || one.Package < trip.Package { // the same on each node
-				trip.Package = one.Package
-			}
-		default:
-			trip.Tries++
-			if one.Last.After(trip.Last) {
-				trip.Last, trip.Reason = one.Last, one.Reason
-			}
+		if one, is := p.to[node]; is && !p.read.Before(since) {
+			trip.add(one)
 		}
 	}
 	return trip
+}
+
+// Update is the way of names and certificates to a node that has the key. A package is on its way until the node answers, even an
+// outdated one. The node reports before it answers, so a package was a failed try if no copy has changed since it was created.
+func (t Trips) Update(node, fp string, changed time.Time) (trip Trip) {
+	for _, p := range t.by[fp] {
+		one, is := p.to[node]
+		if r, answered := p.receipts[node]; answered {
+			one = Trip{Tries: 1, Last: r.Time, Reason: r.summary()}
+		}
+		if is && (one.Package != "" || !p.read.Before(changed)) {
+			trip.add(one)
+		}
+	}
+	return trip
+}
+
+func (t *Trip) add(one Trip) {
+	if one.Package != "" && (t.Package == "" || one.Package < t.Package) { // the same on each node
+		t.Package = one.Package
+	}
+	if t.Tries += one.Tries; one.Last.After(t.Last) {
+		t.Last, t.Reason = one.Last, one.Reason
+	}
 }
 
 // Waiting counts the packages that are on their way to each node with a key that it lacks.
@@ -139,18 +155,20 @@ func (s *State) travels(p *Package, m Meta) error {
 		for _, fp := range p.Keys {
 			h, has := inv.Keys[fp]
 			_, gone := inv.Gone[fp]
-			var since time.Time // of the certificates that it lacks
-			if has {
-				since = mine[fp].Touched()
+			lacks, trip := true, trips.To(node, fp, time.Time{})
+			if !h.Entry.IsZero() {
+				lacks, trip = h.Entry != mine[fp].Entry, trips.Update(node, fp, m.Time)
+			} else if has {
+				lacks, trip = h.Behind(mine[fp]), trips.To(node, fp, mine[fp].Touched())
 			}
 			if _, ordered := s.Destruction(p.Slot, fp); ordered {
 				return refuse("key-destroyed", clip(fp), p.Slot)
 			}
-			if has && !h.Behind(mine[fp]) || gone {
+			if !lacks || gone {
 				return refuse("key-there", clip(fp), p.Slot, node)
 			}
-			if t := trips.To(node, fp, since); t.Package != "" {
-				return refuse("key-under-way", clip(fp), p.Slot, node, t.Package)
+			if trip.Package != "" {
+				return refuse("key-under-way", clip(fp), p.Slot, node, trip.Package)
 			}
 			if _, released := inv.Released[fp]; policy.Mode == OnApproval && !released && !has {
 				return refuse("key-unreleased", clip(fp), p.Slot, node)

@@ -93,10 +93,29 @@ func objectLine(class, id, label, value string) string {
 	return fmt.Sprintf("class %d, ID %q, label %q, value %.4x", class[0], id, label, sha256.Sum256([]byte(value)))
 }
 
-// lines describes the objects on a token, except for the authority and the node's own.
+// begin leaves the objects that are on the tokens now out of all later comparisons, so that tests can share a cluster.
+func (p *programs) begin() {
+	p.earlier = map[string]bool{"authority": true}
+	for _, other := range p.others {
+		for _, o := range other.Objects() {
+			p.earlier[o[pkcs11.CKA_ID]] = true
+		}
+	}
+}
+
+// scene runs one of several tests that share a cluster. Each starts in automatic mode.
+func (p *programs) scene(name string, play func()) {
+	p.t.Helper()
+	p.t.Log(name)
+	p.synchronize(cluster.Automatic)
+	p.begin()
+	play()
+}
+
+// lines describes the objects on a token, except for the authority, the node's own and those of earlier tests.
 func (p *programs) lines(on int) (list []string) {
 	for _, o := range p.others[on].Objects() {
-		if id := o[pkcs11.CKA_ID]; id != "authority" && !strings.HasPrefix(id, "keyferry") && o[pkcs11.CKA_CLASS] != "" {
+		if id := o[pkcs11.CKA_ID]; id != "authority" && !p.earlier[id] && !strings.HasPrefix(id, "keyferry") && o[pkcs11.CKA_CLASS] != "" {
 			list = append(list, objectLine(o[pkcs11.CKA_CLASS], id, o[pkcs11.CKA_LABEL], o[pkcs11.CKA_VALUE]))
 		}
 	}
@@ -131,20 +150,26 @@ func (p *programs) expect(entries ...*entry) {
 		}
 	}
 	slices.Sort(want)
+	p.awaitTokens(func(int) []string { return want })
+}
+
+// awaitTokens waits until each token holds exactly what is wanted there, and nothing is sent.
+func (p *programs) awaitTokens(want func(on int) []string) {
+	p.t.Helper()
 	if await.Within(promptly, func() bool {
 		same := p.quiet()
 		for on := range p.members {
-			same = same && slices.Equal(p.lines(on), want)
+			same = same && slices.Equal(p.lines(on), want(on))
 		}
 		return same && p.quiet()
 	}) {
 		return
 	}
 	for on, m := range p.members {
-		p.t.Logf("%s has:\n%s", m.Name(), strings.Join(p.lines(on), "\n"))
+		p.t.Logf("%s has:\n%s\nand should have:\n%s", m.Name(), strings.Join(p.lines(on), "\n"), strings.Join(want(on), "\n"))
 	}
 	logSlot(p.t, p.members[0], "demo")
-	p.t.Fatalf("not in %v on every token:\n%s", promptly, strings.Join(want, "\n"))
+	p.t.Fatalf("the tokens are not as they should be after %v", promptly)
 }
 
 // logSlot logs what the cluster knows of the keys of a slot.
@@ -167,7 +192,7 @@ func (p *programs) carry(from, to int, build func(context.Context, cluster.Actor
 			t.Fatal(err)
 		}
 	}
-	job, err := build(t.Context(), console, "demo", nil)
+	job, err := build(t.Context(), console, "demo", []string{b.Name()})
 	built, err := finish(t, a, job, err)
 	must(err)
 	p.catchUp(from)

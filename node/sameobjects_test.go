@@ -68,7 +68,7 @@ func newPrograms(t *testing.T, seed uint64, members []*Member) *programs {
 		soft := m.node.cfg.Modules[0]
 		p.others = append(p.others, hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode))
 	}
-	p.authority()
+	p.authority("authority")
 	return p
 }
 
@@ -81,14 +81,15 @@ type programs struct {
 	key     *ecdsa.PrivateKey
 	ids     map[int]string // of the keys, by number
 	certs   map[int][]byte
+	earlier map[string]bool // IDs that comparisons leave out
 }
 
-func (p *programs) authority() {
+func (p *programs) authority(name string) {
 	var err error
 	if p.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		p.t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "authority"}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, p.key.Public(), p.key)
 	if err != nil {
 		p.t.Fatal(err)
@@ -120,7 +121,7 @@ func (p *programs) step() {
 			return false
 		}
 		key = o.Keys[i]
-		return p.sees(on, id) && slices.Equal(p.objects(0, "authority"), p.objects(1, "authority")) && p.quiet() // of two changes at the same moment one is lost
+		return p.sees(on, id) && slices.Equal(p.objects(0, "authority"), p.objects(1, "authority")) && p.quiet() // the next step needs the current ID
 	})
 	switch p.r.IntN(3) {
 	case 0:

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/store"
 	"github.com/miekg/pkcs11"
 )
 
@@ -60,11 +61,35 @@ func TestChangeDuringExport(t *testing.T) {
 	p.expect(e)
 }
 
-// pkcs11-tool changes the ID of one object at a time, in any order.
-func TestIDChangedObjectByObject(t *testing.T) {
+// Package reconcile tests the rule itself. These scenes check it with real tokens, and the rule of clusters with an older node.
+func TestNamesAndCertificatesFollow(t *testing.T) {
 	t.Parallel()
-	p := newPrograms(t, 1, newCluster(t, 2))
-	e := p.newEntry("key")
+	for _, protocol := range []int{3, cluster.Protocol} {
+		t.Run(fmt.Sprint("protocol ", protocol), func(t *testing.T) {
+			t.Parallel()
+			p := newPrograms(t, 1, newCluster(t, 3, func(c *Config) { c.Protocol = protocol }))
+			p.scene("the ID changes object by object", p.idChangedObjectByObject)
+			p.scene("a certificate keeps later names", p.certificateKeepsLaterNames)
+			p.scene("a renewal and a rename", p.renewalAndRename)
+			p.scene("a replaced certificate stays gone", p.replacedCertificateStaysGone)
+			if protocol == 3 {
+				p.scene("many renewals", p.manyRenewals)
+			}
+			p.scene("an authority keeps names", p.authorityKeepsNames)
+			p.scene("an authority is removed on one node", p.authorityRemovedOnOneNode)
+			for _, m := range p.members {
+				await.Until(t, promptly, m.Name()+" deletes its records of followed changes", func() bool {
+					left, err := store.All[struct{}](m.node.store, store.Followed)
+					return err == nil && len(left) == 0
+				})
+			}
+		})
+	}
+}
+
+// pkcs11-tool changes the ID of one object at a time, in any order.
+func (p *programs) idChangedObjectByObject() {
+	e := p.newEntry("idChangedObjectByObject")
 	p.expect(e)
 	for _, classes := range [][]int{
 		{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_PUBLIC_KEY, pkcs11.CKO_CERTIFICATE},
@@ -73,7 +98,7 @@ func TestIDChangedObjectByObject(t *testing.T) {
 		for _, class := range classes {
 			p.others[0].SetClassID([]byte(e.id), []byte(e.id+"+"), class)
 			p.report(0)
-			await.Until(t, promptly, "the step is copied", p.quiet)
+			await.Until(p.t, promptly, "the step is copied", p.quiet)
 		}
 		e.id += "+"
 		p.expect(e)
@@ -81,10 +106,8 @@ func TestIDChangedObjectByObject(t *testing.T) {
 }
 
 // A package that brings a certificate does not undo a later change of the names.
-func TestCertificateKeepsLaterNames(t *testing.T) {
-	t.Parallel()
-	p := newPrograms(t, 1, newCluster(t, 2))
-	e := p.newEntry("key")
+func (p *programs) certificateKeepsLaterNames() {
+	e := p.newEntry("certificateKeepsLaterNames")
 	p.expect(e)
 	p.synchronize(cluster.ByHand)
 	e.label = "later"
@@ -98,10 +121,8 @@ func TestCertificateKeepsLaterNames(t *testing.T) {
 }
 
 // A renewal on one node and a later rename on another both count, whichever package arrives first.
-func TestRenewalAndRename(t *testing.T) {
-	t.Parallel()
-	p := newPrograms(t, 1, newCluster(t, 2))
-	e := p.newEntry("key")
+func (p *programs) renewalAndRename() {
+	e := p.newEntry("renewalAndRename")
 	p.expect(e)
 	for first := range 2 {
 		p.synchronize(cluster.ByHand)
@@ -118,29 +139,26 @@ func TestRenewalAndRename(t *testing.T) {
 }
 
 // An authority's certificate that was removed on one node still reaches the others.
-func TestAuthorityRemovedOnOneNode(t *testing.T) {
-	t.Parallel()
-	p := newPrograms(t, 1, newCluster(t, 3))
-	e := p.newEntry("key")
+func (p *programs) authorityRemovedOnOneNode() {
+	p.authority("second authority")
+	e := p.newEntry("authorityRemovedOnOneNode")
 	p.report(0)
 	p.relabel(0, e, "renamed")
 	p.expect(e)
 	p.synchronize(cluster.ByHand)
-	authority := p.certificate("authority", "authority", p.ca.Raw)
+	authority := p.certificate("second authority", "authority", p.ca.Raw)
 	p.others[0].Create(authority)
 	p.report(0)
-	p.others[0].Remove(hsmtest.Object{pkcs11.CKA_ID: "authority"})
+	p.others[0].Remove(hsmtest.Object{pkcs11.CKA_ID: "second authority"})
 	p.report(0)
 	p.others[1].Create(authority)
 	p.synchronize(cluster.Automatic)
-	await.Until(t, promptly, "node3 has the authority", func() bool { return len(p.objects(2)) > len(p.objects(2, "authority")) })
+	await.Until(p.t, promptly, "node3 has the authority", func() bool { return len(p.objects(2)) > len(p.objects(2, "second authority")) })
 }
 
 // An authority's certificate that arrives with one key is no later change of the other keys that it has certified.
-func TestAuthorityKeepsNames(t *testing.T) {
-	t.Parallel()
-	p := newPrograms(t, 1, newCluster(t, 2))
-	e := p.newEntry("key")
+func (p *programs) authorityKeepsNames() {
+	e := p.newEntry("authorityKeepsNames")
 	p.expect(e)
 	p.synchronize(cluster.ByHand)
 	p.relabel(0, e, "renamed")
@@ -152,11 +170,9 @@ func TestAuthorityKeepsNames(t *testing.T) {
 }
 
 // A node that missed a renewal gets it from one that never had the old certificate, and does not spread the old one.
-func TestReplacedCertificateStaysGone(t *testing.T) {
-	t.Parallel()
-	p := newPrograms(t, 1, newCluster(t, 3))
+func (p *programs) replacedCertificateStaysGone() {
 	p.synchronize(cluster.Automatic, "node1", "node2")
-	e := p.newEntry("key")
+	e := p.newEntry("replacedCertificateStaysGone")
 	p.awaitLike(1, 0)
 	p.synchronize(cluster.ByHand)
 	p.removeCertificates(0, e)
@@ -169,10 +185,8 @@ func TestReplacedCertificateStaysGone(t *testing.T) {
 }
 
 // The cluster remembers 16 removed certificates of a key.
-func TestManyRenewals(t *testing.T) {
-	t.Parallel()
-	p := newPrograms(t, 1, newCluster(t, 2))
-	e := p.newEntry("key")
+func (p *programs) manyRenewals() {
+	e := p.newEntry("manyRenewals")
 	for range 8 {
 		p.expect(e)
 		p.removeCertificates(0, e)
@@ -208,11 +222,16 @@ func TestSlowReceiverGetsOnePackage(t *testing.T) {
 	p.addCertificate(0, e)
 	p.awaitLike(1, 0)
 	before := exports.Load()
-	if await.Within(2*time.Second, func() bool { return exports.Load() > before+1 }) {
-		t.Error("packages are created again and again")
+	p.report(1)
+	s := p.members[0].State()
+	if ways := coverage.Ways(s, "demo", s.Slots["demo"].Sync, time.Now()); len(ways) != 1 || ways[0].State != coverage.WayGoing {
+		t.Errorf("the package does not count as on its way to node3: %+v", ways)
 	}
 	resume()
 	p.expect(e)
+	if exports.Load() != before {
+		t.Errorf("%d more packages were created", exports.Load()-before)
+	}
 }
 
 // On a large token, a look compares only names. A copy still gets the current usage flags.

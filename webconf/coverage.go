@@ -163,6 +163,9 @@ func newCoverageCell(s *situation.Situation, k coverage.KeyCoverage, name string
 	if a := k.Accepted; a != nil && k.Nodes[name].Gap() {
 		cell.Mark, cell.Why = words.Mark{Tone: "mute", Icon: "none", Word: "Accepted"}, fmt.Sprintf("Accepted by %s that it stays on %s: %s", words.ByWord(a.By), words.And(k.Holders), words.Stopped(a.Reason))
 	}
+	if deleted := k.Deleted[name]; len(deleted) > 0 && k.Nodes[name] == coverage.Present {
+		cell.For, cell.Why = words.Plural(len(deleted), "object")+" deleted here", words.Stopped(words.Sentence(k.DeletedWords(name)))
+	}
 	if d := k.Deletion; d != nil && !d.Loss && k.Nodes[name] == coverage.Present && slices.Contains(d.On, name) {
 		cell.For, cell.Why = "deleted "+words.Relative(d.Due, s.Now), words.Stopped(words.Sentence(d.String()))
 		if d.Certs {
@@ -185,7 +188,8 @@ var wayWords = map[coverage.WayState]string{coverage.WayDue: "copied automatical
 func sources(s *situation.Situation) []string {
 	var labels []string
 	for _, k := range s.Coverage {
-		if !k.Stays && slices.Contains(k.Holders, s.Node) && !slices.Contains(labels, k.Slot) && slices.Contains(slices.Collect(maps.Values(k.Nodes)), coverage.Missing) {
+		wanted := k.Incomplete() || !k.Stays && slices.Contains(slices.Collect(maps.Values(k.Nodes)), coverage.Missing)
+		if wanted && slices.Contains(k.Holders, s.Node) && !slices.Contains(labels, k.Slot) {
 			labels = append(labels, k.Slot)
 		}
 	}
@@ -197,10 +201,14 @@ const liveScript = "live.js"
 
 // Say is what a screen reader tells of news.
 func (v coverageView) Say() string {
-	if v.Summary.Gaps == 0 {
-		return words.Plural(v.Summary.Keys, "key") + ", none missing on any node."
+	text := words.Plural(v.Summary.Keys, "key") + ", none missing on any node."
+	if v.Summary.Gaps > 0 {
+		text = fmt.Sprintf("%d of %s missing on some nodes.", v.Summary.Gaps, words.Plural(v.Summary.Keys, "key"))
 	}
-	return fmt.Sprintf("%d of %s missing on some nodes.", v.Summary.Gaps, words.Plural(v.Summary.Keys, "key"))
+	if v.Summary.Incomplete > 0 {
+		text += fmt.Sprintf(" %d incomplete.", v.Summary.Incomplete)
+	}
+	return text
 }
 
 // Wide tells whether there are too many nodes for a column each.

@@ -123,7 +123,7 @@ func menuOf(v *situation.Situation, actor cluster.Actor) []menuEntry {
 		tone = "mute"
 	}
 	gaps := situation.Bad
-	if v.Summary.Open() == 0 { // the others cannot be closed
+	if v.Summary.Open()+v.Summary.Incomplete == 0 { // the others cannot be closed
 		gaps = situation.Warn
 	}
 	return []menuEntry{
@@ -131,7 +131,7 @@ func menuOf(v *situation.Situation, actor cluster.Actor) []menuEntry {
 		{"/hsm", "HSMs", "hsm", false, 0, "", ""},
 		{"/slots", "PKCS#11 slots", "slots", true, 0, "", ""},
 		{"/activate", "Activation", "check", true, closed, "closed slot", tone},
-		{"/coverage", "Key coverage", "coverage", true, v.Summary.Gaps, "gap", gaps},
+		{"/coverage", "Key coverage", "coverage", true, v.Summary.Gaps + v.Summary.Incomplete, "gap", gaps},
 		{"/custody", "Who holds codes", "key", true, 0, "", ""},
 		{"/restart", "Restart forecast", "restart", true, 0, "", ""},
 		{"/sync", "Key synchronization", "sync", true, 0, "", ""},

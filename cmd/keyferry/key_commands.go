@@ -22,12 +22,12 @@ func (a *app) coverageCommand() *cobra.Command {
 		Short: "Show which node holds which key",
 		Long: `Show which node holds which key. --show selects keys by state, with --node on that node only:
 
-  gaps                 missing on some nodes
+  gaps                 missing or incomplete on some nodes
   alone                only on one node, and lost with it
   stuck                cannot be copied to nodes that lack them
   accepted             stay where they are, as somebody has accepted
   certificates-differ  with different certificates on some nodes
-  present, missing, differs, not-extractable, slot-down, removed, left-out, unknown
+  present, incomplete, missing, differs, not-extractable, slot-down, removed, left-out, unknown
 
 --why adds the reason for each gap, what to do, and since when it exists.`,
 		Example: "  keyferry coverage --show alone\n  keyferry coverage --slot ca --show missing --node node2 --why",
@@ -44,6 +44,7 @@ func (a *app) coverageCommand() *cobra.Command {
 			return a.show(list, err, func(row func(...any)) {
 				coverageTable(list, row)
 				sameTable(list, row)
+				deletedTable(list, row)
 				if why {
 					reasonTable(list, row)
 				}
@@ -72,6 +73,18 @@ func sameTable(list []coverage.KeyCoverage, row func(...any)) {
 				row(text)
 			}
 			said[text] = true
+		}
+	}
+}
+
+// deletedTable lists the objects that were deleted on single nodes.
+func deletedTable(list []coverage.KeyCoverage, row func(...any)) {
+	if slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return len(k.Deleted) > 0 }) {
+		row("")
+	}
+	for _, k := range list {
+		for _, n := range slices.Sorted(maps.Keys(k.Deleted)) {
+			row("key " + cmp.Or(k.Key.Label, k.Key.ID) + ": " + k.DeletedWords(n))
 		}
 	}
 }
@@ -247,8 +260,11 @@ func keyTable(d coverage.KeyDetails, row func(...any)) {
 		}
 		row(n, d.Nodes[n], orDash(d.Copies[i].Label), orDash(d.Copies[i].ID), d.Copies[i].Certificates, ago(d.Copies[i].Since), d.Reasons[n])
 	}
-	if len(d.Unlike) > 0 {
+	if len(d.Unlike)+len(d.Deleted) > 0 {
 		row("")
+	}
+	for _, n := range slices.Sorted(maps.Keys(d.Deleted)) {
+		row("Difference", d.DeletedWords(n))
 	}
 	for _, u := range d.Unlike {
 		row("Difference", u.String())

@@ -131,6 +131,9 @@ func (a *app) statusCommand() *cobra.Command {
 			if s.Keys.Unknown > 0 {
 				unknown = fmt.Sprintf("; %d unknown", s.Keys.Unknown)
 			}
+			if s.Keys.Incomplete > 0 {
+				unknown += fmt.Sprintf("; %d incomplete", s.Keys.Incomplete)
+			}
 			if s.Keys.Stuck > 0 {
 				unknown += fmt.Sprintf("; %d cannot be copied", s.Keys.Stuck)
 			}

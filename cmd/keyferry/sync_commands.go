@@ -41,8 +41,8 @@ func (a *app) syncBuild() *cobra.Command {
 		Long: `Create a package with the keys of a slot that other nodes lack: all that can be copied, or those
 selected with --key. If a selected key cannot be copied, you get the reason and no package.
 
---certificates includes only certificates that were added to a key after it was copied, such as
-a renewed CA certificate. This also works for keys that cannot leave their token.`,
+--certificates includes only the names and certificates of keys that other nodes have incomplete,
+such as a renewed CA certificate. This also works for keys that cannot leave their token.`,
 		Example: "  keyferry sync build --slot IssuingCA -o issuing.keyferry\n  keyferry sync build --slot IssuingCA --to node3 --key ca-2027 --key 0a1b2c -o two-keys.keyferry\n  keyferry sync build --slot IssuingCA --certificates -o renewed.keyferry",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -72,7 +72,7 @@ a renewed CA certificate. This also works for keys that cannot leave their token
 	c.Flags().StringVar(&slot, "slot", "", "`label` of the slot")
 	c.Flags().StringSliceVar(&to, "to", nil, "`nodes` that receive the package (default: all that lack a key)")
 	c.Flags().StringArrayVar(&keys, "key", nil, "`label`, ID or fingerprint of a key; can be repeated (default: all that the receivers lack)")
-	c.Flags().BoolVar(&certificates, "certificates", false, "only newer certificates, for nodes that have the keys")
+	c.Flags().BoolVar(&certificates, "certificates", false, "only names and certificates, for nodes that have the keys")
 	c.Flags().StringVarP(&file, "output", "o", "", "`file` to write")
 	c.MarkFlagRequired("slot")
 	c.MarkFlagRequired("output")

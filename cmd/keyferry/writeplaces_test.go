@@ -113,6 +113,7 @@ var likeOthers = map[string]string{
 	"restored state":    "the node's record says that it goes on with it, and each start puts it in its place (TestRestoreWithHSM)",
 	"backup made":       "the file has no name yet; the next try is an hour later, or when somebody asks (TestBackupFaults)",
 	"backup stored":     "what is half written has another name and is removed by the next backup (TestBackupFaults)",
+	"store: changes":    "nothing is written to the token before it is stored; the model of package reconcile stops at each step after that",
 	"store: apps":       "as jobs: an application that is forgotten is restarted once more",
 	"store: identity":   "TestKilledWhileReplacingKeys",
 	"store: modules":    "as jobs: a self-test is made again",

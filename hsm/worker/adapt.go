@@ -2,6 +2,7 @@ package worker
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -25,7 +26,7 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 		if err == nil && !there {
 			err = &hsm.Error{Code: hsm.NoKey}
 		}
-		if err == nil && !view.certified(k.ID, like[k.Ref].Beside) {
+		if err == nil && (!view.certified(k.ID, like[k.Ref].Beside) || label(view[h]) != k.Label) {
 			err = another()
 		}
 		if err == nil {
@@ -51,23 +52,19 @@ func (v tokenView) certified(id []byte, ders [][]byte) bool {
 	return n == len(ders)
 }
 
-// adaptOne changes what stands beside the key first, so that no program finds it under a new name without its certificate.
+// adaptOne changes one key. A key that cannot be renamed still gets its certificates, under the ID that it has.
 func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, a hsm.Adaptation) error {
+	var refused error
+	if a.Key.Rules&hsm.NotModifiable != 0 && (!bytes.Equal(a.Like.ID, a.Key.ID) || a.Like.Label != a.Key.Label) {
+		refused = &hsm.Error{Code: hsm.Unsupported, Detail: "its label and ID cannot be changed (CKA_MODIFIABLE is false): remove it on this node, and restore it from another"}
+		a.Like = withNames(a.Like, a.Key.ID, a.Key.Label)
+	}
 	own := view.companions(a.Key)
-	for _, c := range a.Like.Certificates {
-		if err := w.adaptCertificate(s, view, own, a.Like.ID, c); err != nil {
-			return err
+	moving := slices.Concat(own, view.chain(a.Key, own))
+	if err := w.adaptNames(s, view, h, own, moving, a); err != nil {
+		if !bytes.Equal(a.Like.ID, a.Key.ID) { // under the new ID they would no longer belong to the key
+			w.nameBack(s, view, moving)
 		}
-	}
-	if a.Like.PublicObject {
-		if err := w.adaptPublic(s, view, own, a.Like); err != nil {
-			return err
-		}
-	}
-	if err := w.moveOthers(s, view, own, a); err != nil {
-		return err
-	}
-	if err := w.setNames(s, view, h, a.Like.ID, a.Like.Label); err != nil {
 		return err
 	}
 	for _, old := range own {
@@ -78,7 +75,50 @@ func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.Objec
 			return err
 		}
 	}
-	return nil
+	return refused
+}
+
+// withNames returns like with other names for the key. The objects that have its ID get the other ID.
+func withNames(like hsm.Incoming, id []byte, label string) hsm.Incoming {
+	like.Certificates = slices.Clone(like.Certificates)
+	for i, c := range like.Certificates {
+		if bytes.Equal(c.ID, like.ID) {
+			like.Certificates[i].ID = id
+		}
+	}
+	like.ID, like.PublicStored.ID, like.Label = id, id, label
+	return like
+}
+
+// adaptNames changes the key last, so that no program finds it under a new name without its certificate.
+func (w *worker) adaptNames(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, own, moving []pkcs11.ObjectHandle, a hsm.Adaptation) error {
+	for _, c := range a.Like.Certificates {
+		if err := w.adaptCertificate(s, view, moving, a.Like.ID, c); err != nil {
+			return err
+		}
+	}
+	if a.Like.PublicObject {
+		if err := w.adaptPublic(s, view, own, a.Like); err != nil {
+			return err
+		}
+	}
+	if err := w.moveOthers(s, view, moving, a); err != nil {
+		return err
+	}
+	return w.setNames(s, view, h, a.Like.ID, a.Like.Label)
+}
+
+// chain returns the certificates that have the ID of a key and are not its own, unless another key has that ID too.
+func (v tokenView) chain(k hsm.Key, own []pkcs11.ObjectHandle) (list []pkcs11.ObjectHandle) {
+	if len(k.ID) == 0 || v.taken(pkcs11.ObjectHandle(k.Ref.Handle), k.ID) {
+		return nil
+	}
+	for h, o := range v {
+		if o.class == pkcs11.CKO_CERTIFICATE && bytes.Equal(o.values[pkcs11.CKA_ID], k.ID) && !slices.Contains(own, h) {
+			list = append(list, h)
+		}
+	}
+	return list
 }
 
 func (o object) isCertificateIn(ders [][]byte) bool {
@@ -115,8 +155,14 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []
 	same := func(h pkcs11.ObjectHandle) bool {
 		return view[h].class == pkcs11.CKO_CERTIFICATE && bytes.Equal(view[h].values[pkcs11.CKA_VALUE], c.DER)
 	}
-	if i := slices.IndexFunc(own, same); i >= 0 {
-		return w.setNames(s, view, own[i], c.ID, c.Label)
+	if slices.ContainsFunc(own, same) {
+		var errs []error
+		for _, h := range own { // a program may have stored it twice
+			if same(h) {
+				errs = append(errs, w.setNames(s, view, h, c.ID, c.Label))
+			}
+		}
+		return cmp.Or(errs...)
 	}
 	for h, o := range view {
 		if same(h) && (!bytes.Equal(c.ID, id) || bytes.Equal(o.values[pkcs11.CKA_ID], c.ID)) {
@@ -132,7 +178,8 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []
 
 func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, like hsm.Incoming) error {
 	p := like.PublicStored
-	for _, h := range own {
+	moved := view.companions(like.Key) // by a change that was interrupted
+	for _, h := range slices.Concat(own, moved) {
 		o := view[h]
 		if o.class != pkcs11.CKO_PUBLIC_KEY {
 			continue

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// Protocol is the first protocol of the cluster in which nodes follow this rule.
+const Protocol = 4
+
 // A Version is the index of the log entry that reported a change. Zero means that nobody has changed the part since it was first seen.
 type Version uint64
 
@@ -108,8 +111,8 @@ func (e Entry) certificates() []Object {
 	return slices.DeleteFunc(e.held(), func(o Object) bool { return !o.certificate() })
 }
 
-// keeps reports whether e has all own certificates that other has.
-func (e Entry) keeps(other Entry) bool {
+// Keeps reports whether e has all own certificates that other has.
+func (e Entry) Keeps(other Entry) bool {
 	return !slices.ContainsFunc(other.Objects, func(o Object) bool { return o.Held() && o.certificate() && !e.Object(o.Digest).Held() })
 }
 

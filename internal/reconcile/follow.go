@@ -94,6 +94,9 @@ type Difference struct {
 	Digest string // of a certificate
 }
 
+// Follows reports whether a package can remove the difference.
+func (d Difference) Follows() bool { return d.Kind != Disputed && d.Kind != Deleted }
+
 // Compare returns how a copy differs from the goal.
 func (g Goal) Compare(mine Entry) (list []Difference) {
 	name := func(part Part, digest string, have, want Name) {

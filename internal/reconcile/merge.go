@@ -82,7 +82,7 @@ func (g Goal) Outdated(issuer string) bool {
 // count, and only up to a deleted issuer: the others would not be part of its chain.
 func (g Goal) issuers(mine Entry) (lacking, deleted []Issuer) {
 	for _, c := range g.copies {
-		if c.Crowded || !mine.keeps(c.Entry) {
+		if c.Crowded || !mine.Keeps(c.Entry) {
 			continue
 		}
 		for _, i := range c.Issuers {

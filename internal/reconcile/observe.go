@@ -110,7 +110,7 @@ func (g Goal) observeLabels(e *Entry, base, seen Entry) {
 // observeIssuers notes which issuers were deleted. One that leaves the chain together with an own certificate may still be on the token.
 func (e *Entry) observeIssuers(base, seen Entry) {
 	e.Issuers = seen.Issuers
-	if seen.keeps(base) {
+	if seen.Keeps(base) {
 		e.Dropped = append(e.Dropped, base.Issuers...)
 	}
 	e.Dropped = slices.DeleteFunc(e.Dropped, func(i Issuer) bool { return seen.HasIssuer(i.Digest) })
@@ -120,8 +120,12 @@ func (e *Entry) observeIssuers(base, seen Entry) {
 // remember adds the certificates that were replaced on other nodes, so that this one can pass the replacement on. Where room runs
 // out, it keeps those that some node still has, and then the latest.
 func (g Goal) remember(e *Entry) {
+	certified := len(e.certificates()) > 0
 	for _, gone := range g.Objects {
-		if o := e.Object(gone.Digest); gone.Replaced && !o.Held() && (!o.Replaced || o.Removed == Pending || o.Removed < gone.Removed) {
+		switch o := e.Object(gone.Digest); {
+		case !gone.Replaced || o.Held():
+		case o.Digest != "" && !o.Replaced && !certified: // a program may be about to create it again, under another label
+		case !o.Replaced || o.Removed == Pending || o.Removed < gone.Removed:
 			e.Put(gone)
 		}
 	}
@@ -176,7 +180,7 @@ func (c Change) reached(seen Entry, stored func(string) bool, readBack bool) Ent
 	if seen.Crowded {
 		return e
 	}
-	moved := from.ID.Digest != to.ID.Digest && seen.ID.Digest != to.ID.Digest // objects may have the new ID, and the key not yet
+	moved := from.ID.Digest != to.ID.Digest // an object may have another ID than the key: it is copied again then
 	for _, o := range slices.Concat(from.Objects, to.Objects) {
 		old, intended, is := from.Object(o.Digest), to.Object(o.Digest), seen.Object(o.Digest)
 		switch {
@@ -195,7 +199,7 @@ func (c Change) reached(seen Entry, stored func(string) bool, readBack bool) Ent
 			e.forget(o.Digest)
 		}
 	}
-	if moved || !e.keeps(from) {
+	if moved && seen.ID.Digest != to.ID.Digest || !e.Keeps(from) {
 		e.Issuers = seen.Issuers
 	}
 	return e

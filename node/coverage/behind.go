@@ -1,88 +1,67 @@
 package coverage
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/reconcile"
 )
 
 // A node that has a key can still be behind: it lacks certificates, or names that were changed on another node.
 
-// lackingCerts finds the keys that are behind on some node which takes part, and the time of the last change that each lacks.
-func (w *wayfinder) lackingCerts(prints []string) map[cluster.Pair]time.Time {
+// behind finds the copies that a package could bring up to date, and the time of the last change that counts for each.
+func (w *wayfinder) behind(prints []string) map[cluster.Pair]time.Time {
 	lacking := map[cluster.Pair]time.Time{}
 	for _, fp := range prints {
 		if !w.keys[fp].differ {
 			continue
 		}
-		versions := w.versions(fp)
+		var changed time.Time
 		for _, node := range w.keys[fp].nodes {
-			h := w.held[node].Keys[fp]
-			for _, o := range versions {
-				if o.Stored == h.Stored { // changed there and changed back
-					h.StoredSince = Latest(h.StoredSince, o.StoredSince)
-				}
-			}
-			for _, o := range versions {
-				if w.takes(node) && h.Behind(o) && !w.beside(node, fp, o) {
-					pair := cluster.Pair{Key: fp, Node: node}
-					lacking[pair] = Latest(lacking[pair], o.Touched())
-				}
+			changed = Latest(changed, w.held[node].Keys[fp].Touched())
+		}
+		for _, node := range w.keys[fp].nodes {
+			if w.takes(node) && w.follows(node, fp) {
+				lacking[cluster.Pair{Key: fp, Node: node}] = changed
 			}
 		}
+		w.behindInProtocol3(fp, lacking)
 	}
 	return lacking
 }
 
-// versions returns the different forms in which a key is stored. They are few, however many nodes there are.
-func (w *wayfinder) versions(fp string) map[[2]string]cluster.Held {
-	versions := map[[2]string]cluster.Held{}
-	for _, node := range w.keys[fp].nodes {
-		if w.held[node].Bared[fp].After(w.now) { // the others follow later
-			continue
-		}
-		h := w.offered(node, fp)
-		is := [2]string{string(h.Certs), h.Stored}
-		if old, known := versions[is]; !known || originFirst(h, old) < 0 {
-			versions[is] = h
-		}
+// follows reports whether a copy has changes to follow, as seen by all nodes that see its token.
+func (w *wayfinder) follows(node, fp string) bool {
+	current := func(node string) bool {
+		mine, listed := w.reports.Copy(node, fp)
+		return listed && !slices.ContainsFunc(w.reports.Shared(fp).Compare(mine.Entry), reconcile.Difference.Follows)
 	}
-	return versions
+	h := w.held[node].Keys[fp]
+	return !h.Entry.IsZero() && h.Identified() && !current(node) && !slices.ContainsFunc(w.same[node], current)
 }
 
-// offered returns what other nodes may take over from a node's copy of a key.
-func (w *wayfinder) offered(node, fp string) cluster.Held {
-	if w.removals[fp] == nil {
-		w.removals[fp] = RemovalsOf(w.held, fp)
+// helps reports whether a package from one node would bring a copy on another closer to the goal.
+func (w *wayfinder) helps(from, to, fp string) bool {
+	if mine := w.held[to].Keys[fp]; mine.Entry.IsZero() {
+		return mine.Behind(w.offered(from, fp))
 	}
-	return w.removals[fp].Offered(w.held[node].Keys[fp])
+	return w.reports.Helps(from, to, fp)
+}
+
+// trip is the way of a key, or of its names and certificates, to a node.
+func (w *wayfinder) trip(node, fp string) cluster.Trip {
+	since := w.certs[cluster.Pair{Key: fp, Node: node}]
+	if w.held[node].Keys[fp].Entry.IsZero() {
+		return w.trips.To(node, fp, since)
+	}
+	return w.trips.Update(node, fp, since)
 }
 
 // originFirst orders copies of a key: the latest change first, and the copy where it was made before those that followed.
 func originFirst(a, b cluster.Held) int {
-	return cmp.Or(b.StoredSince.Compare(a.StoredSince), a.CertsSince.Compare(b.CertsSince))
-}
-
-// beside reports whether another node that sees the token of a node has the certificates of o beside a key there.
-func (w *wayfinder) beside(node, fp string, o cluster.Held) bool {
-	return slices.ContainsFunc(w.same[node], func(other string) bool {
-		h, has := w.held[other].Keys[fp]
-		return has && other != node && !h.Behind(o)
-	})
-}
-
-// updaters orders the senders for a node that is behind. It leaves out those whose last change is already on its way there,
-// because the cluster would refuse their packages, and returns one such package.
-func (w *wayfinder) updaters(fp, to string, senders []string) (left []string, going string) {
-	for _, node := range senders {
-		if p := w.trips.To(to, fp, w.held[node].Keys[fp].Touched()).Package; p != "" {
-			going = p
-		} else {
-			left = append(left, node)
-		}
+	if later := b.StoredSince.Compare(a.StoredSince); later != 0 {
+		return later
 	}
-	slices.SortStableFunc(left, func(a, b string) int { return originFirst(w.held[a].Keys[fp], w.held[b].Keys[fp]) })
-	return left, going
+	return a.CertsSince.Compare(b.CertsSince)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -18,6 +19,7 @@ type Presence string
 // What can be said of a key on a node.
 const (
 	Present        Presence = "present"
+	Incomplete     Presence = "incomplete" // the key is there, without its current names, public key object or certificates
 	Missing        Presence = "missing"
 	Differs        Presence = "differs"         // another key has its ID or its label there
 	NotExtractable Presence = "not extractable" // it is missing there, and can never come
@@ -44,6 +46,9 @@ type KeyCoverage struct {
 	Ways    map[string]WayState  `json:"ways,omitempty"`          // by node where it is missing: what becomes of it, where keys travel by themselves
 	Same    [][]string           `json:"same_token,omitempty"`    // nodes that see one token in the slot, and so have one copy together
 
+	Deleted  map[string][]string `json:"deleted_objects,omitempty"` // by node: objects of the key that somebody has deleted there, and that other nodes have
+	Failures map[string]string   `json:"failures,omitempty"`        // by node: why several packages in a row have not brought or updated the key
+
 	Unverified []string `json:"unverified,omitempty"` // holders whose key matches by name only: see LastCopies
 
 	Deletion *Deletion `json:"deletion,omitempty"` // a program has deleted it on a node, or its certificates, and others are about to follow
@@ -51,17 +56,26 @@ type KeyCoverage struct {
 	Stays    bool                `json:"stays,omitempty"`    // no package can bring it to other nodes, and nobody can change that
 	Accepted *cluster.Acceptance `json:"accepted,omitempty"` // it stays where it is on purpose, by a person's word: nodes that lack it are no gap
 
-	Since   time.Time     `json:"since"` // when the first node reported it
-	Holders []string      `json:"holders"`
-	Alone   bool          `json:"alone,omitempty"`            // it is on one token only, which one node sees, or those of Same
-	Device  bool          `json:"copied_by_device,omitempty"` // the HSMs copy the keys of the slot themselves
-	Hidden  bool          `json:"copies_unknown,omitempty"`   // they do, and all nodes see one token: how many copies there are, only the device knows
-	Certs   int           `json:"certificates"`
-	Differ  bool          `json:"certificates_differ,omitempty"` // not the same ones on all nodes that hold it
-	beside  cluster.Certs // on the first of them
+	Since   time.Time `json:"since"` // when the first node reported it
+	Holders []string  `json:"holders"`
+	Alone   bool      `json:"alone,omitempty"`            // it is on one token only, which one node sees, or those of Same
+	Device  bool      `json:"copied_by_device,omitempty"` // the HSMs copy the keys of the slot themselves
+	Hidden  bool      `json:"copies_unknown,omitempty"`   // they do, and all nodes see one token: how many copies there are, only the device knows
+	Certs   int       `json:"certificates"`
+	Differ  bool      `json:"certificates_differ,omitempty"` // not the same ones on all nodes that hold it
+	first   likeness  // of them
+	unlike  bool      // not all have the same names and objects
 
 	obstacle string
 }
+
+// A likeness is equal for copies with the same names and objects.
+type likeness struct {
+	id, label, stored string
+	certs             cluster.Certs
+}
+
+func likenessOf(h cluster.Held) likeness { return likeness{h.ID, h.Label, h.Stored, h.Certs} }
 
 // WhyStays says why the key cannot be copied, and what to do.
 func (k KeyCoverage) WhyStays() string { return ObstacleWords(k.obstacle) }
@@ -130,13 +144,15 @@ type comparison struct {
 	same   Tokens
 	groups [][]string // of same
 
-	ways map[cluster.Pair]Way // where keys travel by themselves
-	now  time.Time
+	reports *entries.Slot
+	ways    map[cluster.Pair]Way // where keys travel by themselves
+	now     time.Time
 }
 
-func compareSlot(s *cluster.State, slot cluster.Slot, answers map[string]acts.Seen, names map[name][]string) comparison {
+func compareSlot(s *cluster.State, slot cluster.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
 	same := SameTokens(slot)
-	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers, found: map[question]string{}, same: same, groups: same.Groups()}
+	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers, found: map[question]string{}, same: same, groups: same.Groups(),
+		reports: entries.In(s, slot, now), now: now}
 }
 
 // A question is whether a node has another key with a name than the holders of a key have.
@@ -160,8 +176,8 @@ func slotCoverage(s *cluster.State, slot cluster.Slot, answers map[string]acts.S
 	}
 	c := NewCensus()
 	c.take(slot, held)
-	compare := compareSlot(s, slot, answers, c.names())
-	compare.travel(c, now)
+	compare := compareSlot(s, slot, answers, c.names(), now)
+	compare.travel(c)
 	list := make([]KeyCoverage, 0, len(keys))
 	for _, c := range keys {
 		compare.fill(c)
@@ -182,22 +198,21 @@ func OneKey(s *cluster.State, slot cluster.Slot, fp string, seen func(string) ac
 			c.add(node, h)
 		}
 	}
-	compare := compareSlot(s, slot, answers, namedLike(held, c.Key))
-	if len(c.Holders) < len(slot.Seats) {
-		compare.travel(NewCensus(), now)
+	compare := compareSlot(s, slot, answers, namedLike(held, c.Key), now)
+	if len(c.Holders) < len(slot.Seats) || c.unlike {
+		compare.travel(NewCensus())
 	}
 	compare.fill(&c)
 	return c
 }
 
 // travel looks for what becomes of the keys that nodes lack, where that is no matter of people.
-func (c *comparison) travel(in *Census, now time.Time) {
-	c.now = now
+func (c *comparison) travel(in *Census) {
 	if !c.slot.Sync.ByItself() {
 		return
 	}
 	c.ways = map[cluster.Pair]Way{}
-	for _, w := range in.Ways(c.state, c.slot.Label, c.slot.Sync, now) {
+	for _, w := range in.Ways(c.state, c.slot.Label, c.slot.Sync, c.now) {
 		c.ways[cluster.Pair{Key: w.Key, Node: w.Node}] = w
 	}
 }
@@ -214,9 +229,9 @@ func (k *KeyCoverage) add(node string, h cluster.Held) {
 		k.Key.Type = h.Type
 	}
 	if len(k.Holders) == 0 {
-		k.beside = h.Certs
+		k.first = likenessOf(h)
 	}
-	k.Differ = k.Differ || k.beside != h.Certs
+	k.Differ, k.unlike = k.Differ || k.first.certs != h.Certs, k.unlike || k.first != likenessOf(h)
 	k.Holders = append(k.Holders, node)
 	k.Certs = max(k.Certs, h.Certificates)
 }
@@ -234,14 +249,16 @@ func (c *comparison) fill(k *KeyCoverage) {
 		k.Accepted = &a
 	}
 	k.Nodes = make(map[string]Presence, len(c.state.Nodes))
+	faulty := c.compareCopies(k)
 	for node := range c.state.Nodes {
 		p, why := c.presence(k, node)
-		if w, ok := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; ok && p == Missing {
-			why = w.Words(c.now)
-			if k.Ways == nil {
-				k.Ways = map[string]WayState{}
+		if f, found := faulty[node]; found && p == Present {
+			p, why = c.incomplete(k, node, f)
+		}
+		if w, ok := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; ok && (p == Missing || p == Incomplete) {
+			if k.note(w); p == Missing {
+				why = w.Words(c.now)
 			}
-			k.Ways[node] = w.State
 		}
 		k.Nodes[node] = p
 		if p == Present {
@@ -257,6 +274,23 @@ func (c *comparison) fill(k *KeyCoverage) {
 	}
 }
 
+// repeatedly is the number of failed packages from which a key is a problem of its own.
+const repeatedly = 2
+
+// note records what becomes of the key on a node.
+func (k *KeyCoverage) note(w Way) {
+	if k.Ways == nil {
+		k.Ways = map[string]WayState{}
+	}
+	if k.Ways[w.Node] = w.State; w.Tries < repeatedly || w.State != WayDue && w.State != WayGoing {
+		return
+	}
+	if k.Failures == nil {
+		k.Failures = map[string]string{}
+	}
+	k.Failures[w.Node] = cmp.Or(w.Failure, "no reason is known")
+}
+
 // since is from when on a node lacks a key, or cannot tell whether it has it; zero when that is not known.
 func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 	seat, ok := c.slot.Seats[node]
@@ -266,6 +300,12 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 	switch {
 	case p == Unknown && !seen.Answers:
 		return seen.Last
+	case p == Incomplete:
+		var changed time.Time
+		for _, holder := range k.Holders {
+			changed = Latest(changed, c.held[holder].Keys[k.Key.Fingerprint].StoredSince)
+		}
+		return Latest(changed, c.held[node].Keys[k.Key.Fingerprint].Since)
 	case p == Removed || p == Missing && removed:
 		return gone.At
 	case other != "" && (p == Missing || p == Unknown && seat.State == cluster.Active):
@@ -303,6 +343,7 @@ type Summary struct {
 	Gaps       int      `json:"gaps"`       // missing or differing somewhere, and nobody has accepted that
 	Stuck      int      `json:"stuck"`      // of these, keys that cannot travel: nobody can close the gap
 	Accepted   int      `json:"accepted"`   // missing somewhere, and that is accepted
+	Incomplete int      `json:"incomplete"` // on some node without its current names or objects; it may also be missing on others
 	Unknown    int      `json:"unknown"`    // complete as far as nodes answer
 	Alone      []string `json:"alone"`      // labels of keys that one node alone holds
 }
@@ -318,6 +359,9 @@ func Summarize(list []KeyCoverage) Summary {
 		for _, p := range k.Nodes {
 			unknown = unknown || p == Unknown || p == SlotDown
 		}
+		if k.Incomplete() {
+			s.Incomplete++
+		}
 		switch {
 		case gap && k.Accepted != nil:
 			s.Accepted++
@@ -328,7 +372,7 @@ func Summarize(list []KeyCoverage) Summary {
 			}
 		case unknown:
 			s.Unknown++
-		default:
+		case !k.Incomplete():
 			s.Everywhere++
 		}
 		if !k.Leaves() {

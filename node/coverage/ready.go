@@ -88,6 +88,10 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 	c := OneKey(s, slot, fp, seen, now)
 	r.Key = c.Key
 	for _, node := range part {
+		if c.Nodes[node] == Present && (w.Label != "" && w.Label != c.Key.Label || w.ID != "" && w.ID != c.Key.ID) {
+			r.Missing = append(r.Missing, Lack{Node: node, Reason: fmt.Sprintf("the key has the label %q and the ID %s", c.Key.Label, cmp.Or(c.Key.ID, "none"))})
+			continue
+		}
 		if c.Nodes[node] == Present {
 			r.Nodes = append(r.Nodes, node)
 			continue

@@ -37,9 +37,9 @@ func allAnswer(string) acts.Seen { return acts.Seen{Answers: true} }
 
 func TestReadiness(t *testing.T) {
 	s := heldBy(map[string][]string{
-		"node1": {"ca 01 f1", "two 02 f2", "two 03 f3", "same 05 f5"},
-		"node2": {"ca 01 f1", "two 02 f2", "two 03 f3", "same 05 f6"},
-		"node3": {"renamed 01 f1"},
+		"node1": {"ca 01 f1", "two 02 f2", "two 03 f3", "same 05 f5", "tls 07 f7"},
+		"node2": {"ca 01 f1", "two 02 f2", "two 03 f3", "same 05 f6", "tls 07 f7"},
+		"node3": {"ca 01 f1", "renamed 07 f7"},
 	})
 	for _, c := range []struct {
 		name, says string
@@ -49,7 +49,8 @@ func TestReadiness(t *testing.T) {
 	}{
 		{"on all", "", Wanted{Label: "ca"}, true, 3},
 		{"by its ID", "", Wanted{ID: "01"}, true, 3},
-		{"as it is called on one node", "", Wanted{Label: "renamed", Nodes: 1}, true, 3},
+		{"as it is called on one node", "", Wanted{Label: "renamed", Nodes: 1}, false, 0},
+		{"under another label on one node", "", Wanted{Label: "tls"}, false, 2},
 		{"on two of two", "", Wanted{Label: "two", ID: "02", Nodes: 2}, true, 2},
 		{"on two of three", "", Wanted{Label: "two", ID: "02"}, false, 2},
 		{"not made yet", "", Wanted{Label: "later", Nodes: 1}, false, 0},

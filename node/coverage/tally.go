@@ -80,7 +80,7 @@ func (t *SlotTally) add(k KeyCoverage, part []string, now time.Time) {
 		if on := t.On[node]; on != nil {
 			on[p]++
 		}
-		if since := k.Lacking[node]; p.Gap() && !since.IsZero() && k.Accepted == nil && !k.Leaves() {
+		if since := k.Lacking[node]; (p.Gap() && k.Accepted == nil || p == Incomplete) && !since.IsZero() && !k.Leaves() {
 			t.Oldest[p] = max(t.Oldest[p], now.Sub(since))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -22,6 +23,7 @@ type Way struct {
 	Tries   int       `json:"tries,omitempty"`   // packages that did not bring it
 	Next    time.Time `json:"next,omitzero"`     // when it is tried again
 	Reason  string    `json:"reason,omitempty"`  // why it does not go now, and what to do
+	Failure string    `json:"failure,omitempty"` // why the last try failed, where the node has said so
 }
 
 // WayState is what becomes of a key that a node lacks.
@@ -74,7 +76,9 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 	}
 	w := wayfinder{s: s, slot: slot, held: s.Keys[label], policy: policy, keys: c.keys, same: c.same.Of(slot), mixed: mixedSchemes(slot), able: map[string][]string{}, trustful: map[string]bool{}, removals: map[string]Removals{}, now: now}
 	w.compare = comparison{state: s, slot: slot, held: w.held, names: c.names(), found: map[question]string{}}
-	w.certs = w.lackingCerts(prints)
+	slot.Sync = policy
+	w.reports = entries.In(s, slot, now)
+	w.certs = w.behind(prints)
 	w.trips = s.Trips(label, prints, now)
 	w.waiting = w.trips.Waiting(w.lacks)
 	var list []Way
@@ -91,11 +95,12 @@ type wayfinder struct {
 	held    map[string]cluster.Inventory
 	policy  cluster.SyncPolicy
 	trips   cluster.Trips
+	reports *entries.Slot
 	compare comparison
 	keys    map[string]holding // by fingerprint
 	same    Tokens
 	mixed   bool                       // see mixedSchemes
-	certs   map[cluster.Pair]time.Time // keys that lack certificates, and since when those are elsewhere
+	certs   map[cluster.Pair]time.Time // see behind
 	waiting map[string]int             // by node: packages that are on their way there
 	able    map[string][]string        // by fingerprint: see ableTo
 
@@ -162,12 +167,8 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 		way.State, way.Reason = s, fmt.Sprintf(format, args...)
 		return way
 	}
-	var since time.Time
-	if has {
-		since = w.certs[cluster.Pair{Key: fp, Node: node}]
-	}
-	trip := w.trips.To(node, fp, since)
-	way.Tries = trip.Tries
+	trip := w.trip(node, fp)
+	way.Tries, way.Failure = trip.Tries, trip.Reason
 	if d, ordered := w.s.Destruction(w.slot.Label, fp); ordered {
 		return say(WayBlocked, "%s", orderedBy(d))
 	}
@@ -192,12 +193,15 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 	if way.Senders, why = w.senders(fp, node, mine); why != "" {
 		return say(WayBlocked, "%s", why)
 	}
-	if has {
+	if has && mine.Entry.IsZero() {
 		var going string
 		if way.Senders, going = w.updaters(fp, node, way.Senders); len(way.Senders) == 0 {
 			way.State, way.Package = WayGoing, going
 			return way
 		}
+	}
+	if has {
+		slices.SortStableFunc(way.Senders, func(a, b string) int { return originFirst(w.held[a].Keys[fp], w.held[b].Keys[fp]) })
 	}
 	h := w.held[way.Senders[0]].Keys[fp]
 	key := KeyCoverage{Key: KeyName{ID: h.ID, Label: h.Label, Fingerprint: fp}, Holders: w.keys[fp].nodes}
@@ -261,12 +265,17 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 		return able, ""
 	}
 	holders := w.keys[fp].nodes
+	if mine.Fingerprint != "" {
+		holders = slices.DeleteFunc(slices.Clone(holders), func(node string) bool { return w.same.Same(to, node) || !w.helps(node, to, fp) })
+	}
+	if len(holders) == 0 {
+		return nil, "no other node has what it lacks"
+	}
 	var closed []string
 	trusted, waits, high, apart := false, "", "", ""
 	for _, node := range holders {
 		h := w.held[node].Keys[fp]
 		switch {
-		case mine.Fingerprint != "" && (!mine.Behind(w.offered(node, fp)) || w.same.Same(to, node)):
 		case h.Obstacle != "" && (mine.Fingerprint == "" || ObstacleCode(h.Obstacle) == ObstacleFormat): // certificates travel without their key
 			why = ObstacleWords(h.Obstacle)
 		case !w.s.Trusts(to, node):
@@ -357,4 +366,21 @@ func (w Way) Words(now time.Time) string {
 		return fmt.Sprintf("%s did not bring it to %s; it %s", acts.Plural(w.Tries, "package"), w.Node, again)
 	}
 	return fmt.Sprintf("%s did not bring it to %s (%s); it %s", acts.Plural(w.Tries, "package"), w.Node, w.Reason, again)
+}
+
+// updateWords say what becomes of the names and certificates that a node lacks, as a sentence.
+func (w Way) updateWords(now time.Time) string {
+	switch {
+	case w.Tries > 0 && (w.State == WayDue || w.State == WayGoing):
+		again := "now"
+		if w.Next.After(now) {
+			again = "at " + w.Next.UTC().Format("15:04:05 UTC")
+		}
+		return fmt.Sprintf("%s did not update it (%s); it is tried again %s", acts.Plural(w.Tries, "package"), cmp.Or(w.Failure, "no reason is known"), again)
+	case w.State == WayGoing:
+		return "It is being updated with package " + w.Package
+	case w.State == WayDue:
+		return "It is updated automatically from " + w.Senders[0]
+	}
+	return "It is not updated, because " + w.Reason
 }

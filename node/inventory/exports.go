@@ -22,23 +22,29 @@ func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []strin
 	defer s.looking.Unlock()
 	k.begin(s, time.Now())
 	defer k.begin(s, time.Time{})
-	token, err := k.tokenOf(label, s)
+	token, objects, err := k.reread(ctx, label, s, fingerprints)
 	if err != nil {
 		return Listing{}, err
-	}
-	objects, err := token.Reread(ctx, s.memo.Refs(fingerprints))
-	if err != nil {
-		return Listing{}, err
-	}
-	if objects.Generation != s.generation {
-		k.remember(label, s, objects)
-		s.settled = false
 	}
 	if !s.settled {
 		_, err = k.report(ctx, label, s, token)
 		signal(s.wake) // the next look publishes the rest
 	}
 	return Listing{token, objects, k.h.State()}, err
+}
+
+// reread reads all attributes of some keys again, and brings the scan up to date. The caller holds s.looking.
+func (k *Keys) reread(ctx context.Context, label string, s *scan, fingerprints []string) (*hsm.Token, hsm.Objects, error) {
+	token, err := k.tokenOf(label, s)
+	if err != nil {
+		return nil, hsm.Objects{}, err
+	}
+	objects, err := token.Reread(ctx, s.memo.Refs(fingerprints))
+	if err == nil && objects.Generation != s.generation {
+		k.remember(label, s, objects)
+		s.settled = false
+	}
+	return token, objects, err
 }
 
 // Pause keeps a slot from being looked at until resume is called. Otherwise a look that began before this node changed a key

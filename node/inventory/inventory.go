@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/retry"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -64,10 +65,14 @@ type scan struct {
 	loose      int
 	settled    bool // the cluster knows all of it
 	memo       keyforms.Memo
-	data       map[string]cluster.Datum
-	noData     bool // the module keeps none
-	receives   bool // there is a transport key
-	lost       bool // there was one, and the slot does not know yet
+
+	certificates []hsm.Certificate
+	changes      map[string]change // by fingerprint; nil until they are loaded
+
+	data     map[string]cluster.Datum
+	noData   bool // the module keeps none
+	receives bool // there is a transport key
+	lost     bool // there was one, and the slot does not know yet
 
 	// These belong to Keys.mu.
 	followed bool
@@ -81,7 +86,7 @@ func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 	if err != nil {
 		h.Log.Error("what is remembered of keys that follow other nodes cannot be read", "error", err)
 	}
-	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*scan{}, intended: map[string]string{}, doubts: newDoubts(), follower: follower, marks: newMarks(h, follower)}
+	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*scan{}, intended: map[string]string{}, doubts: newDoubts(), follower: follower, marks: newMarks(h)}
 }
 
 // scan finds the scan of a slot. The caller holds mu.
@@ -157,7 +162,7 @@ func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Dep
 
 // remember stores a new listing in the scan.
 func (k *Keys) remember(label string, s *scan, objects hsm.Objects) {
-	s.generation = objects.Generation
+	s.generation, s.certificates = objects.Generation, objects.Certificates
 	if k.Saw != nil {
 		k.Saw(label, objects)
 	}
@@ -196,14 +201,17 @@ func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Tok
 	if _, ok := state.Slots[label].Seats[k.h.Name()]; !ok {
 		return now.Add(lookFailed), nil // the seat is not known yet
 	}
-	known := state.Keys[label][k.h.Name()].Keys
+	if err := k.loadChanges(label, s); err != nil {
+		return again, err
+	}
+	known, reported := state.Keys[label][k.h.Name()].Keys, entries.In(state, state.Slots[label], k.h.Now())
 	early, later := k.doubts.early(label, s.held, known, now)
 	found := func(yield func(cluster.Held) bool) {
 		for fp, h := range s.held {
 			if s.newer[fp] && h.Obstacle == "" {
 				h.Obstacle = coverage.ObstacleUpgrade
 			}
-			h = k.meant(state, label, k.follower.Told(label, k.doubts.held(label, h, now)))
+			h = k.meant(state, label, k.versioned(state, reported, label, s, k.doubts.held(label, h, now)))
 			if state.Protocol() < coverage.ProtocolObstacles {
 				h.Obstacle = coverage.ObstacleBefore(h.Obstacle)
 			}
@@ -220,18 +228,21 @@ func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Tok
 	}
 	remove, again = k.doubts.removed(label, remove, func(fp string) bool { _, ok := s.held[fp]; return ok }, now)
 	reports, unlisted := state.Report(label, k.h.Name(), found, remove, s.loose)
-	if err := k.marks.tellDeleted(ctx, state, label, token, reports); err != nil {
+	if err := k.marks.tellDeleted(ctx, state, label, token, reports, func(h cluster.Held) bool { return k.following(label, s, h) }); err != nil {
 		return again, err
 	}
 	for _, r := range reports {
 		if _, err := k.h.Cluster.Apply(ctx, r, k.h.Self()); err != nil {
 			return again, err
 		}
+		if !k.h.State().Lists(k.h.Name(), r) {
+			again = now
+		}
 	}
 	k.mu.Lock()
 	s.unlisted = unlisted
 	k.mu.Unlock()
-	return retry.Soonest(again, later), nil
+	return retry.Soonest(again, later), k.forgetChanges(label, s)
 }
 
 // lookHangs is longer than a look at 5,000 objects takes on a busy machine. Only then is one that has not ended told of;

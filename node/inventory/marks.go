@@ -54,8 +54,7 @@ func covering(h cluster.Held) []string {
 
 // marks are those of a node, by slot.
 type marks struct {
-	h        *acts.Host
-	follower *Follower
+	h *acts.Host
 
 	mu     sync.Mutex
 	known  map[string]*markedSlot
@@ -70,8 +69,8 @@ type markedSlot struct {
 	next    time.Time               // no new mark before
 }
 
-func newMarks(h *acts.Host, follower *Follower) *marks {
-	return &marks{h: h, follower: follower, known: map[string]*markedSlot{}, taking: map[string]int{}}
+func newMarks(h *acts.Host) *marks {
+	return &marks{h: h, known: map[string]*markedSlot{}, taking: map[string]int{}}
 }
 
 // markPause is the shortest time between two marks on a token.
@@ -305,9 +304,9 @@ func random(n int) []byte {
 	return b
 }
 
-// deleted are those of some keys that another program has surely deleted from the token, or whose certificates it has. The
-// caller holds scan.looking.
-func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, prints []string) ([]string, error) {
+// deleted are those of some keys that another program has surely deleted from the token, or whose certificates it has. ours
+// reports whether this node has removed the certificates itself. The caller holds scan.looking.
+func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, prints []string, ours func(cluster.Held) bool) ([]string, error) {
 	if len(prints) == 0 || !m.follows(s, label) || m.taken(label) {
 		return nil, nil
 	}
@@ -330,7 +329,7 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 		was := known[fp]
 		switch {
 		case !coverage.Certain(was) || !k.covered[covering(was)[0]]:
-		case there && (!k.covers(was) || now.Certs != "" || m.follower.made(label, now)):
+		case there && (!k.covers(was) || now.Certs != "" || ours(now)):
 		case !there && MayBe(known, fp, was, time.Now(), objects) != "":
 		default:
 			list = append(list, fp)
@@ -340,7 +339,7 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 }
 
 // tellDeleted adds to reports which of their keys another program has deleted, or whose certificates.
-func (m *marks) tellDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*cluster.ReportKeys) error {
+func (m *marks) tellDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*cluster.ReportKeys, ours func(cluster.Held) bool) error {
 	known := s.Keys[label][m.h.Name()].Keys
 	var prints []string
 	for _, r := range reports {
@@ -351,7 +350,7 @@ func (m *marks) tellDeleted(ctx context.Context, s *cluster.State, label string,
 			}
 		}
 	}
-	deleted, err := m.deleted(ctx, s, label, token, prints)
+	deleted, err := m.deleted(ctx, s, label, token, prints, ours)
 	if err != nil || len(deleted) == 0 {
 		return err
 	}

@@ -10,6 +10,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/entries"
+	"github.com/keyferry/keyferry/internal/reconcile"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pubkey"
@@ -21,6 +24,21 @@ func Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 	return new(Memo).Held(o, protocol)
 }
 
+// ByFingerprint returns some keys of a listing. Of a key that is on the token twice, it returns the object that Held describes.
+func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
+	keys := make(map[string]hsm.Key, len(fingerprints))
+	for _, fp := range fingerprints {
+		keys[fp] = hsm.Key{}
+	}
+	for _, k := range o.Keys {
+		fp := Fingerprint(k)
+		if first, wanted := keys[fp]; wanted && !identity.IsOwn(k.ID) && (first.Class == "" || Obstacle(first) != "") {
+			keys[fp] = k
+		}
+	}
+	return keys
+}
+
 // heldOf describes one key with the certificates that go with it.
 func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol int) cluster.Held {
 	h := cluster.Held{
@@ -29,6 +47,9 @@ func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol i
 	}
 	if protocol >= ProtocolStored {
 		h.Stored, h.Use = Stored(key, beside), KindOf(key, beside)
+	}
+	if protocol >= reconcile.Protocol {
+		h.Entry = entries.Of(key, beside).Encode()
 	}
 	return h
 }

@@ -39,7 +39,7 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 			continue
 		}
 		key = Known(key, protocol)
-		from := sources{key, shelf.of(key), o.Unkept, protocol}
+		from := sources{key, shelf.Of(key), o.Unkept, protocol}
 		d := before[key.Ref]
 		if d == nil || !reflect.DeepEqual(&d.from, &from) {
 			d = &described{from, heldOf(key, from.beside, o.Unkept, protocol)}

@@ -98,7 +98,7 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *Shelf) (syncpkg.Key, error) {
 // Packaged describes the certificates that are stored with a private key. Programs of an earlier protocol take only some.
 func (s *Shelf) Packaged(k hsm.Key) []syncpkg.Certificate {
 	var list []syncpkg.Certificate
-	for _, c := range s.of(k) {
+	for _, c := range s.Of(k) {
 		one := syncpkg.Certificate{DER: c.DER}
 		if _, one.Label, one.Exact = namesIn(c.ID, c.Label); one.Exact == nil && !bytes.Equal(c.ID, k.ID) {
 			one.Exact = &syncpkg.Names{ID: hex.EncodeToString(c.ID), Label: []byte(c.Label)}

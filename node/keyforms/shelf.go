@@ -69,9 +69,9 @@ func newShelf(o hsm.Objects, protocol int, known map[string]*parsed) *Shelf {
 	return s
 }
 
-// of are the certificates that go with a private key: those with its CKA_ID, unless they certify another key of the token, and
+// Of returns the certificates that go with a private key: those with its CKA_ID, unless they certify another key of the token, and
 // the authorities above them.
-func (s *Shelf) of(k hsm.Key) []hsm.Certificate {
+func (s *Shelf) Of(k hsm.Key) []hsm.Certificate {
 	if k.Class != hsm.PrivateKey {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package keysync
 
 import (
-	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -13,17 +12,19 @@ import (
 func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
 	objects, protocol := from.Objects, from.State.Protocol()
 	shelf := keyforms.NewShelf(objects, protocol)
-	chosen := chosenKeys(objects, wanted, func(k hsm.Key) bool { return protocol >= keyforms.ProtocolStored || len(shelf.Packaged(k)) > 0 })
-	if len(chosen) == 0 {
+	found := keyforms.ByFingerprint(objects, wanted)
+	var keys []syncpkg.Key
+	for _, fp := range wanted {
+		p := keyforms.Packaged(keyforms.Known(found[fp], protocol))
+		p.Certificates = shelf.Packaged(found[fp])
+		if p.Class != "" && (protocol >= keyforms.ProtocolStored || len(p.Certificates) > 0) {
+			keys = append(keys, p)
+		}
+	}
+	if len(keys) == 0 {
 		return syncpkg.Content{}, acts.Refuse("what was to be sent has left slot %q in the meantime", slot)
 	}
-	var keys []syncpkg.Key
-	for _, k := range chosen {
-		p := keyforms.Packaged(keyforms.Known(k, protocol))
-		p.Certificates = shelf.Packaged(k)
-		keys = append(keys, p)
-	}
-	pr.At(len(chosen), len(chosen))
+	pr.At(len(keys), len(keys))
 	if protocol >= keyforms.ProtocolStored {
 		return syncpkg.Attributes(keys), nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/reconcile"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/journal"
@@ -101,6 +102,7 @@ type importRun struct {
 	judged  judged
 	begun   map[string]bool              // fingerprints that an interrupted run had begun
 	results map[string]syncpkg.KeyResult // by fingerprint
+	changed bool                         // keys that were there have new names or certificates
 }
 
 // attempts is how often an import goes on after the module was restarted under it.
@@ -156,7 +158,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor cluster.Act
 		y.h.Log.Warn("the cluster does not know the imported keys yet", "slot", slot, "error", err)
 	}
 	switch {
-	case report.Imported == 0:
+	case report.Imported == 0 && !r.changed:
 	case y.h.State().Packages[s.Header.ID].Auto: // more may follow in a moment
 		y.around.Apps.RestartUsersSoon(slot, pr)
 	default:
@@ -241,9 +243,11 @@ func (r *importRun) keys(ctx context.Context) error {
 		}
 	}
 	if r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
-		if err := r.adapt(ctx, objects); err != nil {
-			return err
+		r.pr.At(len(r.pkg.Content.Keys), len(r.pkg.Content.Keys))
+		if r.y.h.State().Protocol() < reconcile.Protocol {
+			return r.adapt(ctx, objects)
 		}
+		return r.follow(ctx)
 	}
 	r.pr.At(len(r.pkg.Content.Keys)-len(todo), len(r.pkg.Content.Keys))
 	if len(todo) == 0 {

@@ -39,7 +39,7 @@ func (r *importRun) batch(ctx context.Context, imp *hsm.Import, batch []int) err
 	var which []int
 	for _, i := range batch {
 		k := r.pkg.Content.Keys[i]
-		in, err := keyforms.Incoming(k)
+		in, err := r.incoming(k)
 		if err != nil {
 			r.results[k.Fingerprint()] = Result(k, syncpkg.Failed, nil, err)
 			continue

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -14,7 +15,7 @@ import (
 
 // missingCertificates are those that a package brings beside a key which is on the token already, and that are not
 // beside it there. Those that are there and not in the package are nobody's business here: nothing says which are newer. Those
-// that were removed here do not come back.
+// that were removed here, or replaced on another node, do not come back.
 func (y *Importer) missingCertificates(slot string, k syncpkg.Key, o hsm.Objects) []hsm.Certificate {
 	fp := k.Fingerprint()
 	i := slices.IndexFunc(o.Keys, func(have hsm.Key) bool { return keyforms.Fingerprint(have) == fp })
@@ -27,9 +28,10 @@ func (y *Importer) missingCertificates(slot string, k syncpkg.Key, o hsm.Objects
 // missingBeside is missingCertificates for a key with a known ID here, which may differ from that at the source.
 func (y *Importer) missingBeside(slot string, k syncpkg.Key, id []byte, o hsm.Objects) []hsm.Certificate {
 	gone := y.h.State().Keys[slot][y.h.Name()].Keys[k.Fingerprint()].CertsGone.List()
+	goal := y.goal(slot, k.Fingerprint())
 	var missing []hsm.Certificate
 	for _, c := range k.Certificates {
-		if slices.Contains(gone, digestOf(hsm.Certificate{DER: c.DER})) {
+		if digest := entries.Digest(c.DER); slices.Contains(gone, digest) || goal.Object(digest).Replaced || goal.Outdated(digest) {
 			continue
 		}
 		one, own := hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}, true
@@ -60,6 +62,7 @@ func (r *importRun) certify(ctx context.Context, k syncpkg.Key, objects hsm.Obje
 	case err != nil:
 		r.pr.Say("key %q already exists, but %s could not be added: %v", keyforms.Label(k), acts.Plural(len(missing), "certificate"), err)
 	default:
+		r.changed = true
 		r.pr.Say("key %q already exists; %s added to it", keyforms.Label(k), acts.Plural(len(missing), "certificate"))
 	}
 	return nil

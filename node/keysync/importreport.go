@@ -38,7 +38,7 @@ func (r *importRun) report() *acts.ImportReport {
 func (r *importRun) compare(ctx context.Context) string {
 	promised, protocol := map[string]cluster.Held{}, r.y.h.State().Protocol()
 	for _, k := range r.pkg.Content.Keys {
-		if in, err := keyforms.Incoming(k); err == nil && r.results[k.Fingerprint()].Result == syncpkg.Imported {
+		if in, err := r.incoming(k); err == nil && r.results[k.Fingerprint()].Result == syncpkg.Imported {
 			maps.Copy(promised, keyforms.Held(hsm.Objects{Keys: []hsm.Key{in.Key}, Certificates: in.Certificates}, protocol))
 		}
 	}

@@ -8,24 +8,30 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // Plan looks at what the other nodes lack in a slot of this node. With names, only those are looked at.
 func (y *Builder) Plan(slot string, to []string) (coverage.Plan, error) {
-	return y.plan(coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}}, to, func(mine, theirs cluster.Held) bool { return theirs.Fingerprint == "" })
+	return y.plan(coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}}, to, func(_ string, _, theirs cluster.Held) bool { return theirs.Fingerprint == "" })
 }
 
-// PlanCertificates looks for certificates that came to keys of this node after they had travelled.
+// PlanCertificates looks for names and certificates of this node's keys that other nodes have not followed yet.
 func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, error) {
-	return y.plan(coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}, Certificates: true}, to, func(mine, theirs cluster.Held) bool {
-		return theirs.Fingerprint != "" && theirs.Behind(mine) && theirs.Behind(coverage.RemovalsOf(y.h.State().Keys[slot], mine.Fingerprint).Offered(mine))
+	s := y.h.State()
+	reports := entries.In(s, s.Slots[slot], y.h.Now())
+	return y.plan(coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}, Certificates: true}, to, func(node string, mine, theirs cluster.Held) bool {
+		if !theirs.Entry.IsZero() {
+			return mine.Entry != theirs.Entry && reports.Helps(y.h.Name(), node, mine.Fingerprint)
+		}
+		return theirs.Fingerprint != "" && theirs.Behind(mine) && theirs.Behind(coverage.RemovalsOf(s.Keys[slot], mine.Fingerprint).Offered(mine))
 	})
 }
 
 // plan fills in a plan with what nodes lack.
-func (y *Builder) plan(p coverage.Plan, to []string, lacks func(mine, theirs cluster.Held) bool) (coverage.Plan, error) {
+func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, mine, theirs cluster.Held) bool) (coverage.Plan, error) {
 	slot := p.Slot
 	s := y.h.State()
 	me := y.h.Name()
@@ -59,7 +65,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(mine, theirs clu
 			if !has { // or it has only not listed it yet
 				theirs = s.Keys[slot][same.Holder(s.Keys[slot], name, fp)].Keys[fp]
 			}
-			if lacks(mine, theirs) {
+			if lacks(name, mine, theirs) {
 				lacking[fp] = append(lacking[fp], name)
 				r.Lacks++
 			}

@@ -34,6 +34,7 @@ var (
 	Apps         = []byte("apps")          // application -> appRecord
 	SyslogCursor = []byte("syslog-cursor") // how far the trail was looked through for it
 	Followed     = []byte("followed")      // slot/key -> followed
+	Changes      = []byte("changes")       // slot label -> what the node writes to follow other nodes
 	Start        = []byte("start")         // the one-time code of the first start
 	Marks        = []byte("marks")         // slot label -> mark
 	Backups      = []byte("backups")       // how the last backups went
@@ -61,7 +62,7 @@ func Open(dir string, write func(place string, write func() error) error) (*Stor
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
-		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Start, Marks, Backups, Drills, Registered, HSMs} {
+		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Changes, Start, Marks, Backups, Drills, Registered, HSMs} {
 			if _, err := tx.CreateBucketIfNotExists(b); err != nil {
 				return err
 			}

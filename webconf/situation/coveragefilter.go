@@ -34,7 +34,7 @@ type KeyChoice struct {
 
 // KeyChoices are the words, in the order of the form.
 var KeyChoices = []KeyChoice{
-	{"", "All keys", ""}, {ShowGaps, "Missing on some nodes", ""}, {ShowAlone, "On one node only", ""}, {showStuck, "Cannot be copied, not accepted", ""}, {showStays, "Cannot be copied, accepted", ""}, {showCerts, "Certificates differ", ""}, {"missing", "Missing", coverage.Missing}, {"differs", "Differs", coverage.Differs},
+	{"", "All keys", ""}, {ShowGaps, "Missing or incomplete on some nodes", ""}, {ShowAlone, "On one node only", ""}, {showStuck, "Cannot be copied, not accepted", ""}, {showStays, "Cannot be copied, accepted", ""}, {showCerts, "Certificates differ", ""}, {"missing", "Missing", coverage.Missing}, {"incomplete", "Incomplete", coverage.Incomplete}, {"differs", "Differs", coverage.Differs},
 	{"not-extractable", "Cannot be copied", coverage.NotExtractable}, {"slot-down", "Slot closed", coverage.SlotDown}, {"removed", "Removed here", coverage.Removed}, {"left-out", "Left out", coverage.LeftOut}, {"unknown", "Unknown", coverage.Unknown}, {"present", "Present", coverage.Present},
 }
 
@@ -49,7 +49,7 @@ func (f KeyFilter) shows(k coverage.KeyCoverage) bool {
 		return f.Node == "" || slices.Contains(k.Holders, f.Node)
 	case ShowGaps:
 		p := k.Nodes[f.Node]
-		return k.Accepted == nil && (f.Node == "" && !k.Complete() || f.Node != "" && p != coverage.Present && p != coverage.LeftOut)
+		return (k.Accepted == nil || k.Incomplete()) && (f.Node == "" && !k.Complete() || f.Node != "" && p != coverage.Present && p != coverage.LeftOut)
 	case ShowAlone:
 		return k.Single() && (f.Node == "" || slices.Contains(k.Holders, f.Node))
 	case showStuck:

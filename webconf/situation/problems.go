@@ -132,7 +132,7 @@ func (v *Situation) keyProblems() []Problem {
 		list = append(list, Problem{Bad, fmt.Sprintf("%s missing on some nodes.", gapWords(s)),
 			"Applications on a node without a key fail when they need it. " + v.gapRemedy(), "/coverage?show=gaps", "Show keys"})
 	}
-	list = append(append(list, v.AloneProblems()...), v.StuckProblems()...)
+	list = slices.Concat(list, v.incompleteProblems(), v.failureProblems(), v.AloneProblems(), v.StuckProblems())
 	loose := 0
 	for _, slot := range v.Slots {
 		loose += slot.Loose
@@ -148,7 +148,7 @@ func (v *Situation) keyProblems() []Problem {
 func (v *Situation) gapRemedy() string {
 	byItself, byHand := false, false
 	for _, k := range v.Coverage {
-		if !k.Complete() && !k.Stays && k.Accepted == nil {
+		if k.Lacks() && !k.Stays && k.Accepted == nil {
 			auto := v.State.Slots[k.Slot].Sync.ByItself()
 			byItself, byHand = byItself || auto, byHand || !auto
 		}

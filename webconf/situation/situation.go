@@ -202,7 +202,7 @@ func sameKeys(a, b *cluster.State) bool {
 // sameCoverage tells whether pages would show the same.
 func sameCoverage(a, b []coverage.KeyCoverage) bool {
 	return slices.EqualFunc(a, b, func(x, y coverage.KeyCoverage) bool {
-		return x.Slot == y.Slot && x.Key == y.Key && x.Certs == y.Certs && x.Differ == y.Differ && x.Stuck() == y.Stuck() && (x.Accepted == nil) == (y.Accepted == nil) && maps.Equal(x.Nodes, y.Nodes) && maps.Equal(x.Ways, y.Ways) && maps.Equal(x.Reasons, y.Reasons)
+		return x.Slot == y.Slot && x.Key == y.Key && x.Certs == y.Certs && x.Differ == y.Differ && x.Stuck() == y.Stuck() && (x.Accepted == nil) == (y.Accepted == nil) && maps.Equal(x.Nodes, y.Nodes) && maps.Equal(x.Ways, y.Ways) && maps.Equal(x.Reasons, y.Reasons) && maps.EqualFunc(x.Deleted, y.Deleted, slices.Equal)
 	})
 }
 

@@ -159,6 +159,8 @@ func PresenceMark(p coverage.Presence) Mark {
 	switch p {
 	case coverage.Present:
 		return Mark{"ok", "check", "Present"}
+	case coverage.Incomplete:
+		return Mark{"bad", "warn", "Incomplete"}
 	case coverage.Missing:
 		return Mark{"bad", "missing", "Missing"}
 	case coverage.Differs:

@@ -2,15 +2,73 @@ package keysync
 
 import (
 	"bytes"
+	"cmp"
+	"context"
+	"errors"
 	"slices"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/syncpkg"
 )
+
+// This file is for clusters in which some node still speaks protocol 3, where the last change to a key counts as a whole.
+// Package reconcile replaces it (follow.go).
+
+// adapt makes what is stored with keys on this token like what a package says of it: their names, their public key objects and
+// certificates. Certificates that were replaced at the source are removed, and others stay.
+func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
+	defer r.y.around.Keys.Pause(r.slot)()
+	a := adapter{state: r.y.h.State(), node: r.y.h.Name(), header: r.pkg.Head.Header, objects: objects}
+	mine := a.state.Keys[r.slot][a.node].Keys
+	follower, now := r.y.around.Keys.Follower(), keyforms.Held(objects, keyforms.ProtocolStored)
+	var list []hsm.Adaptation
+	was, like := map[string]cluster.Held{}, map[string]cluster.Held{}
+	for _, k := range r.pkg.Content.Keys {
+		fp := k.Fingerprint()
+		if r.results[fp].Result != syncpkg.AlreadyThere {
+			continue
+		}
+		in, err := keyforms.Incoming(k)
+		i := slices.IndexFunc(objects.Keys, func(have hsm.Key) bool { return keyforms.Fingerprint(have) == fp })
+		if err == nil && i < 0 {
+			err = errors.New("it is no longer on the token")
+		}
+		if err != nil {
+			r.results[fp] = Result(k, syncpkg.Failed, nil, err)
+			continue
+		}
+		if follower.Told(r.slot, now[fp]).Stored != mine[fp].Stored {
+			continue // somebody has just changed it here, and the cluster is about to learn that
+		}
+		if change := a.plan(objects.Keys[i], in, r.y.missingBeside(r.slot, k, objects.Keys[i].ID, objects)); change != nil {
+			list = append(list, change.Adaptation)
+			was[fp], like[fp] = mine[fp], change.like
+		}
+	}
+	return r.change(ctx, list, was, like)
+}
+
+// change applies adaptations. was is how their keys are reported so far, and like how they are reported afterwards.
+func (r *importRun) change(ctx context.Context, list []hsm.Adaptation, was, like map[string]cluster.Held) error {
+	if len(list) == 0 {
+		return nil
+	}
+	follower := r.y.around.Keys.Follower()
+	if err := follower.Begin(r.slot, like); err != nil {
+		return err
+	}
+	done, stopped := r.write(ctx, list)
+	failed := map[string]bool{}
+	for fp := range was {
+		failed[fp] = !slices.Contains(done, fp)
+	}
+	after, err := r.token.Objects(ctx, 0, false)
+	return errors.Join(stopped, err, follower.End(r.slot, was, keyforms.Held(after, keyforms.ProtocolStored), failed))
+}
 
 // An adaptation is a change to one key on the token, and how the key is reported after it.
 type adaptation struct {
@@ -40,7 +98,7 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 		case record.Auto, mine.StoredSince.After(a.header.Created):
 			return a.merge(have, in.Certificates, missing)
 		}
-		return a.follow(have, in, cluster.Held{Stored: sent, StoredSince: before(theirs.StoredSince, a.header.Created)})
+		return a.follow(have, in, cluster.Held{Stored: sent, StoredSince: cmp.Or(record.Listed, a.header.Created)})
 	}
 	if mine.StoredSince.After(theirs.StoredSince) || mine.Stored == theirs.Stored && sent != theirs.Stored {
 		return a.merge(have, in.Certificates, missing)
@@ -51,37 +109,37 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 	return a.follow(have, in, theirs)
 }
 
-// before is just before an instant, or another one where there is none.
-func before(at, otherwise time.Time) time.Time {
-	if at.IsZero() {
-		return otherwise
-	}
-	return at.Add(-time.Nanosecond)
-}
-
 // follow takes over the names and certificates of the source.
 func (a adapter) follow(have hsm.Key, in hsm.Incoming, like cluster.Held) *adaptation {
 	replaced := a.replaced(keyforms.Fingerprint(have), in.Certificates)
 	return &adaptation{hsm.Adaptation{Key: have, Beside: besideID(a.objects, have.ID), Like: in, Replaced: replaced}, like}
 }
 
-// merge keeps the names and takes over new certificates. The result counts as just later than the last change here, so that other
-// nodes follow it but no later change is undone.
+// merge keeps the names and takes over new certificates. The result counts as a change unless it would undo a later one on
+// another node.
 func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adaptation {
 	held, fp := a.state.Keys[a.header.Slot], keyforms.Fingerprint(have)
 	mine, theirs, removals := held[a.node].Keys[fp], held[a.header.Source].Keys[fp], coverage.RemovalsOf(held, fp)
-	missing = slices.DeleteFunc(missing, func(c hsm.Certificate) bool { return removedFrom(theirs, c) || removals.Outdated(theirs, digestOf(c)) })
+	missing = slices.DeleteFunc(missing, func(c hsm.Certificate) bool {
+		return removedFrom(theirs, c) || removals.Outdated(theirs, entries.Digest(c.DER))
+	})
 	if len(missing) == 0 {
 		return nil
 	}
 	in := hsm.Incoming{Key: hsm.Key{ID: have.ID, Label: have.Label}, Certificates: missing}
 	change := &adaptation{hsm.Adaptation{Key: have, Beside: besideID(a.objects, have.ID), Like: in}, mine}
 	renewed := slices.ContainsFunc(missing, func(c hsm.Certificate) bool {
-		_, removed := removals[digestOf(c)] // it must not return to where it was removed
+		_, removed := removals[entries.Digest(c.DER)] // it must not return to where it was removed
 		return !removed && bytes.Equal(c.ID, have.ID)
 	})
 	if renewed {
-		change.like = cluster.Held{StoredSince: mine.StoredSince.Add(time.Nanosecond)}
+		latest := true
+		for _, inv := range held {
+			latest = latest && (inv.Keys[fp].Stored == mine.Stored || !inv.Keys[fp].StoredSince.After(mine.StoredSince))
+		}
+		if latest {
+			change.like = cluster.Held{}
+		}
 		if theirs.StoredSince.After(mine.CertsSince) { // else the old certificate may have been added here again
 			change.Replaced = a.replaced(fp, brought)
 		}
@@ -90,7 +148,7 @@ func (a adapter) merge(have hsm.Key, brought, missing []hsm.Certificate) *adapta
 }
 
 func removedFrom(h cluster.Held, c hsm.Certificate) bool {
-	return slices.Contains(h.CertsGone.List(), digestOf(c))
+	return slices.Contains(h.CertsGone.List(), entries.Digest(c.DER))
 }
 
 // replaced returns the certificates here that were removed at the source, where others took their place or the policy has
@@ -110,23 +168,11 @@ func (a adapter) replaced(fp string, brought []hsm.Certificate) [][]byte {
 		}
 	}
 	for _, c := range brought {
-		delete(gone, digestOf(c))
+		delete(gone, entries.Digest(c.DER))
 	}
 	var list [][]byte
 	for _, c := range a.objects.Certificates {
-		if len(gone) > 0 && gone[digestOf(c)] {
-			list = append(list, c.DER)
-		}
-	}
-	return list
-}
-
-func digestOf(c hsm.Certificate) string { return string(keyforms.Certs([]hsm.Certificate{c})) }
-
-func besideID(o hsm.Objects, id []byte) [][]byte {
-	var list [][]byte
-	for _, c := range o.Certificates {
-		if bytes.Equal(c.ID, id) {
+		if len(gone) > 0 && gone[entries.Digest(c.DER)] {
 			list = append(list, c.DER)
 		}
 	}

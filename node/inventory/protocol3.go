@@ -7,8 +7,12 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/reconcile"
 	"github.com/keyferry/keyferry/node/store"
+	"go.etcd.io/bbolt"
 )
+
+// This file is for clusters in which some node still speaks protocol 3. Entries replace it (entries.go).
 
 // A Follower remembers the keys that were made like those of another node. Their token may not keep all of it, and looks in
 // between while that goes on; neither may seem to be a change that the others are to follow.
@@ -18,6 +22,7 @@ type Follower struct {
 	mu   sync.Mutex
 	like map[heldKey]followed
 	busy map[heldKey]bool // being changed just now
+	void map[heldKey]bool // stored, and changed by a program since
 }
 
 // A followed is what is told of a key as long as nobody else changes it.
@@ -32,7 +37,7 @@ type followed struct {
 func (f followed) id() string { return f.Slot + "/" + f.Key }
 
 func newFollower(s *store.Store) (*Follower, error) {
-	f := &Follower{store: s, like: map[heldKey]followed{}, busy: map[heldKey]bool{}}
+	f := &Follower{store: s, like: map[heldKey]followed{}, busy: map[heldKey]bool{}, void: map[heldKey]bool{}}
 	list, err := store.All[followed](s, store.Followed)
 	for _, l := range list {
 		f.like[heldKey{l.Slot, l.Key}] = l
@@ -49,6 +54,7 @@ func (f *Follower) Begin(slot string, to map[string]cluster.Held) error {
 		}
 		f.mu.Lock()
 		f.like[heldKey{slot, fp}], f.busy[heldKey{slot, fp}] = l, true
+		delete(f.void, heldKey{slot, fp})
 		f.mu.Unlock()
 	}
 	return nil
@@ -97,8 +103,50 @@ func (f *Follower) Told(slot string, h cluster.Held) cluster.Held {
 		f.like[k] = l
 	case l.Is != h.Stored && !f.busy[k]: // somebody has changed it since
 		delete(f.like, k)
+		f.void[k] = true
 		return h
 	}
 	h.Stored, h.StoredSince = cmp.Or(l.Like, h.Stored), l.Since
 	return h
+}
+
+// prune deletes the records that no report needs any longer: those of keys that are gone, that have an entry, or that the cluster
+// lists as the token has them.
+func (f *Follower) prune(s *cluster.State, node string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for k, l := range f.like {
+		h, listed := s.Keys[k.slot][node].Keys[k.fingerprint]
+		if !f.busy[k] && (!listed || !h.Entry.IsZero() || h.Stored == l.Is && h.Stored == cmp.Or(l.Like, l.Is)) {
+			delete(f.like, k)
+			f.void[k] = true
+		}
+	}
+	if len(f.void) == 0 {
+		return nil
+	}
+	err := f.store.Update(store.Followed, func(b *bbolt.Bucket) (err error) {
+		for k := range f.void {
+			err = errors.Join(err, b.Delete([]byte(followed{Slot: k.slot, Key: k.fingerprint}.id())))
+		}
+		return err
+	})
+	if err == nil {
+		clear(f.void)
+	}
+	return err
+}
+
+// earlier returns what is known of a key that was listed before protocol 4, and is now seen as h.
+func (f *Follower) earlier(held map[string]cluster.Inventory, slot string, known, h cluster.Held) reconcile.Earlier {
+	was := reconcile.Earlier{
+		Latest:       !known.StoredSince.IsZero(),
+		Changed:      known.Stored != "" && f.Told(slot, h).Stored != known.Stored,
+		Certificates: append(known.CertsGone.List(), known.Certs.List()...),
+	}
+	for _, inv := range held {
+		other := inv.Keys[h.Fingerprint]
+		was.Latest = was.Latest && (other.Stored == known.Stored || !other.StoredSince.After(known.StoredSince))
+	}
+	return was
 }

@@ -1,0 +1,107 @@
+package entries
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/reconcile"
+)
+
+// A Slot is what the nodes have reported of one slot, at one time. It is not safe for concurrent use.
+type Slot struct {
+	state   *cluster.State
+	slot    cluster.Slot
+	held    map[string]cluster.Inventory
+	now     time.Time
+	decoded map[reconcile.Encoded]reconcile.Entry
+	shared  map[string]reconcile.Goal // by fingerprint
+	trusts  map[string]bool           // by node: whether it trusts all that participate
+}
+
+// In returns the reports on a slot. The policy of slot says which nodes participate.
+func In(s *cluster.State, slot cluster.Slot, now time.Time) *Slot {
+	return &Slot{state: s, slot: slot, held: s.Keys[slot.Label], now: now,
+		decoded: map[reconcile.Encoded]reconcile.Entry{}, shared: map[string]reconcile.Goal{}, trusts: map[string]bool{}}
+}
+
+// Copy returns the copy of a key on a node, and whether the node has reported an entry for it. The caller must not change it.
+func (s *Slot) Copy(node, fp string) (reconcile.Copy, bool) {
+	encoded := s.held[node].Keys[fp].Entry
+	if encoded.IsZero() {
+		return reconcile.Copy{}, false
+	}
+	e, known := s.decoded[encoded]
+	if !known {
+		e = encoded.Decode()
+		s.decoded[encoded] = e
+	}
+	due, bared := s.held[node].Bared[fp]
+	return reconcile.Copy{Entry: e, Bare: bared && !due.After(s.now)}, true
+}
+
+// Shared returns the goal of all nodes that participate. Coverage compares each copy with it.
+func (s *Slot) Shared(fp string) reconcile.Goal {
+	g, known := s.shared[fp]
+	if !known {
+		g = reconcile.Merge(s.copies(fp, s.slot.Takes)...)
+		s.shared[fp] = g
+	}
+	return g
+}
+
+// Goal returns what a node follows: its own copy, those of the participants that it trusts, and some more.
+func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
+	if len(more) == 0 && s.slot.Takes(node) && s.trustsAll(node) {
+		return s.Shared(fp)
+	}
+	followed := s.copies(fp, func(other string) bool { return other == node || s.slot.Takes(other) && s.state.Trusts(node, other) })
+	return reconcile.Merge(append(followed, more...)...)
+}
+
+// Helps reports whether a package from one node would change the copy on another.
+func (s *Slot) Helps(from, to, fp string) bool {
+	offered, ok := s.Copy(from, fp)
+	mine, listed := s.Copy(to, fp)
+	if !ok || !listed || from == to {
+		return false
+	}
+	var more []reconcile.Copy
+	if !s.slot.Takes(from) || !s.state.Trusts(to, from) {
+		more = append(more, offered)
+	}
+	return !s.Goal(to, fp, more...).Follow(mine.Entry, offered.Entry).Same(mine.Entry)
+}
+
+func (s *Slot) trustsAll(node string) bool {
+	all, known := s.trusts[node]
+	if !known {
+		all = true
+		for other := range s.held {
+			all = all && (other == node || !s.slot.Takes(other) || s.state.Trusts(node, other))
+		}
+		s.trusts[node] = all
+	}
+	return all
+}
+
+// copies returns the different copies of a key on some nodes, the oldest first. They are few, however many nodes there are.
+func (s *Slot) copies(fp string, counts func(node string) bool) (list []reconcile.Copy) {
+	var nodes []string
+	for node, inv := range s.held {
+		if h := inv.Keys[fp]; !h.Entry.IsZero() && h.Identified() && counts(node) {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.SortFunc(nodes, func(a, b string) int {
+		return cmp.Or(s.held[a].Keys[fp].Since.Compare(s.held[b].Keys[fp].Since), cmp.Compare(a, b))
+	})
+	listed := map[reconcile.Encoded]bool{}
+	for _, node := range nodes {
+		if c, _ := s.Copy(node, fp); c.Bare || !listed[s.held[node].Keys[fp].Entry] {
+			list, listed[s.held[node].Keys[fp].Entry] = append(list, c), true
+		}
+	}
+	return list
+}

@@ -1,0 +1,107 @@
+// Package entries connects the rule of package reconcile to tokens and to the replicated state.
+package entries
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// Of returns the entry of a key as it is on a token or in a package, without versions. certs are those that go with the key.
+func Of(k hsm.Key, certs []hsm.Certificate) reconcile.Entry {
+	e := reconcile.Entry{ID: name(k.ID), Label: name([]byte(k.Label)), Crowded: len(certs) > reconcile.MaxCertificates}
+	if e.Crowded {
+		return e
+	}
+	if k.PublicObject {
+		label := name(fmt.Appendf(nil, "public %x %x", k.PublicStored.Label, k.PublicStored.Subject))
+		e.Put(reconcile.Object{Digest: reconcile.Public, Label: label, Origin: label})
+	}
+	for _, c := range certs {
+		digest, label := Digest(c.DER), name([]byte(c.Label))
+		switch twin := e.Object(digest); {
+		case !own(k, c):
+			if !e.HasIssuer(digest) {
+				e.Issuers = append(e.Issuers, reconcile.Issuer{Digest: digest, Subject: subject(c.DER)})
+			}
+		case !twin.Held() || label.Digest < twin.Label.Digest: // the order of objects is not the same on all tokens
+			e.Put(reconcile.Object{Digest: digest, Label: label, Origin: label})
+		}
+	}
+	return e
+}
+
+// own reports whether a certificate is the key's own, and not part of its chain.
+func own(k hsm.Key, c hsm.Certificate) bool {
+	if !bytes.Equal(c.ID, k.ID) {
+		return false
+	}
+	public, err := pubkey.OfCertificate(c.DER)
+	return err == nil && bytes.Equal(public.DER(), k.Public)
+}
+
+// Digest returns the digest by which entries and cluster.Certs name a certificate.
+func Digest(der []byte) string {
+	sum := sha256.Sum256(der)
+	return hex.EncodeToString(sum[:cluster.CertDigest/2])
+}
+
+func name(b []byte) reconcile.Name {
+	sum := sha256.Sum256(b)
+	return reconcile.Name{Digest: hex.EncodeToString(sum[:8])}
+}
+
+func subject(der []byte) string {
+	n, err := pubkey.CertificateNames(der)
+	if err != nil {
+		return ""
+	}
+	return name(n.Subject).Digest
+}
+
+// Adaptation returns the writes that turn a key from one entry into another. have is the key on the token with its certificates,
+// and in is the key in a package; between them, they have every name and object of to. Only what changes is written, so that
+// a program that changes something else at that moment is not undone.
+func Adaptation(have, in hsm.Incoming, from, to reconcile.Entry) hsm.Adaptation {
+	a := hsm.Adaptation{Key: have.Key, Like: hsm.Incoming{Key: in.Key}}
+	if to.ID.Digest == from.ID.Digest {
+		a.Like.ID = have.ID
+	}
+	if to.Label.Digest == from.Label.Digest {
+		a.Like.Label = have.Label
+	}
+	written := func(digest string) bool {
+		was, is := from.Object(digest), to.Object(digest)
+		return is.Held() && (!was.Held() || was.Label.Digest != is.Label.Digest)
+	}
+	a.Like.PublicObject, a.Like.PublicStored.ID = written(reconcile.Public), a.Like.ID
+	for _, c := range in.Certificates { // the chain first, so that no program finds a certificate without it
+		if digest := Digest(c.DER); to.HasIssuer(digest) && !from.HasIssuer(digest) {
+			if bytes.Equal(c.ID, in.ID) {
+				c.ID = a.Like.ID
+			}
+			a.Like.Certificates = append(a.Like.Certificates, c)
+		}
+	}
+	all := slices.Concat(have.Certificates, in.Certificates)
+	for _, o := range to.Objects {
+		value := slices.IndexFunc(all, func(c hsm.Certificate) bool { return Digest(c.DER) == o.Digest })
+		label := slices.IndexFunc(all, func(c hsm.Certificate) bool { return name([]byte(c.Label)).Digest == o.Label.Digest })
+		if written(o.Digest) && value >= 0 && label >= 0 {
+			a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: a.Like.ID, Label: all[label].Label, DER: all[value].DER})
+		}
+	}
+	for _, c := range have.Certificates {
+		if digest := Digest(c.DER); from.Object(digest).Held() && !to.Object(digest).Held() {
+			a.Replaced = append(a.Replaced, c.DER)
+		}
+	}
+	return a
+}

@@ -1,0 +1,140 @@
+package coverage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/reconcile"
+)
+
+// A key is present on a node only with all its objects, under their current names. What was deleted there on purpose is listed,
+// and does not count.
+
+// Incomplete reports whether some node has the key without its current names or objects.
+func (k KeyCoverage) Incomplete() bool {
+	for _, p := range k.Nodes {
+		if p == Incomplete {
+			return true
+		}
+	}
+	return false
+}
+
+// DeletedWords says which objects of the key were deleted on a node.
+func (k KeyCoverage) DeletedWords(node string) string {
+	return fmt.Sprintf("somebody has deleted %s on %s; other nodes keep what was deleted, and do not copy it back", ListOf(k.Deleted[node]), node)
+}
+
+// faults are the differences of one copy that keep it from being present.
+type faults struct {
+	words   []string
+	names   bool   // its label or ID is not the current one
+	follows bool   // a package can correct some of them
+	remedy  string // for the others
+}
+
+// compareCopies finds the faults of each copy by node, lists the deletions, and gives the key its current names.
+func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
+	if !k.unlike {
+		return nil
+	}
+	found, fp := map[string]faults{}, k.Key.Fingerprint
+	for _, node := range k.verified() {
+		var f faults
+		if mine, listed := c.reports.Copy(node, fp); !listed {
+			f = c.faultsInProtocol3(k, node)
+		} else if goal := c.reports.Shared(fp); goal.ID.Digest != "" { // else no participant has the key
+			f = c.faults(k, node, goal.Compare(mine.Entry))
+		}
+		if len(f.words) > 0 {
+			found[node] = f
+		}
+	}
+	rank := func(node string) int {
+		if f := found[node]; f.names {
+			return 2
+		} else if len(f.words) > 0 || len(k.Deleted[node]) > 0 { // its label may be that of a certificate
+			return 1
+		}
+		return 0
+	}
+	named := c.held[slices.MinFunc(k.Holders, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })].Keys[fp]
+	k.Key.ID, k.Key.Label = named.ID, named.Label
+	return found
+}
+
+func (c *comparison) faults(k *KeyCoverage, node string, differences []reconcile.Difference) (f faults) {
+	mine := c.held[node].Keys[k.Key.Fingerprint]
+	for _, d := range differences {
+		if d.Kind == reconcile.Deleted {
+			if k.Deleted == nil {
+				k.Deleted = map[string][]string{}
+			}
+			k.Deleted[node] = append(k.Deleted[node], objectWords(d))
+			continue
+		}
+		f.words = append(f.words, differenceWords(d, mine))
+		f.names = f.names || d.Part == reconcile.PartID || d.Part == reconcile.PartLabel
+		f.follows = f.follows || d.Follows()
+		if d.Kind == reconcile.Disputed {
+			f.remedy = "The copies have had different names from the start, so none is changed automatically: rename the one that is wrong"
+		}
+	}
+	for _, other := range k.Holders {
+		h := c.held[other].Keys[k.Key.Fingerprint]
+		if theirs, _ := c.reports.Copy(other, h.Fingerprint); theirs.Crowded && c.slot.Takes(other) && h.Certs != mine.Certs && h.Certificates >= mine.Certificates {
+			f.words = append(f.words, fmt.Sprintf("it does not have the %d certificates that %s has", h.Certificates, other))
+			f.remedy = fmt.Sprintf("At most %d certificates of a key are copied: remove those that nobody needs", reconcile.MaxCertificates)
+			break
+		}
+	}
+	return f
+}
+
+func objectWords(d reconcile.Difference) string {
+	switch d.Part {
+	case reconcile.PartPublic:
+		return "the public key object"
+	case reconcile.PartIssuer:
+		return fmt.Sprintf("the issuer certificate %.8s", d.Digest)
+	}
+	return fmt.Sprintf("the certificate %.8s", d.Digest)
+}
+
+func differenceWords(d reconcile.Difference, mine cluster.Held) string {
+	switch {
+	case d.Part == reconcile.PartID:
+		return "it has another ID there (" + cmp.Or(mine.ID, "none") + ")"
+	case d.Part == reconcile.PartLabel:
+		return fmt.Sprintf("it has another label there (%q)", mine.Label)
+	case d.Kind == reconcile.Lacking:
+		return objectWords(d) + " is missing"
+	case d.Kind == reconcile.Obsolete:
+		return objectWords(d) + " is outdated"
+	}
+	return objectWords(d) + " has another label"
+}
+
+// incomplete is the presence of a copy with faults, with the reason and what to do.
+func (c *comparison) incomplete(k *KeyCoverage, node string, f faults) (Presence, string) {
+	const most = 4
+	if more := len(f.words) - most; more > 1 {
+		f.words = append(f.words[:most:most], fmt.Sprintf("%d more objects differ", more))
+	}
+	p, next := Incomplete, f.remedy
+	switch w, travels := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; {
+	case !c.slot.Takes(node):
+		p, next = LeftOut, "It does not participate in the slot, so it is not updated"
+	case travels:
+		next = w.updateWords(c.now)
+	case !f.follows:
+	case k.Device:
+		next = "The HSMs copy keys themselves: check their replication"
+	case !c.slot.Sync.ByItself():
+		next = "Create a certificate package on a node with the current names and certificates, and import it there"
+	}
+	return p, strings.TrimSuffix(fmt.Sprintf("%s has the key, but %s. %s", node, ListOf(f.words), next), ". ")
+}

@@ -1,0 +1,118 @@
+package node
+
+import (
+	"crypto/elliptic"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/miekg/pkcs11"
+)
+
+// covered returns what node1 says of the key with a label.
+func (p *programs) covered(label string) coverage.KeyCoverage {
+	list := p.members[0].Keys.Coverage()
+	if i := slices.IndexFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == label }); i >= 0 {
+		return list[i]
+	}
+	return coverage.KeyCoverage{}
+}
+
+// says requires the state of a key on node2, a part of the reason, and the same answer for those who wait.
+func (p *programs) says(label string, want coverage.Presence, reason string) {
+	p.t.Helper()
+	waitFor(p.t, p.members[0], label, "node2", want)
+	if got := p.covered(label).Reasons["node2"]; !strings.Contains(got, reason) {
+		p.t.Errorf("the reason lacks %q: %s", reason, got)
+	}
+	r, err := p.members[0].Keys.Ready(p.t.Context(), coverage.Wanted{Slot: "demo", Label: label}, 0)
+	if err != nil || r.Ready != (want == coverage.Present) {
+		p.t.Errorf("the key is %s, and waiting for it gives %+v, %v", want, r, err)
+	}
+}
+
+func TestPresentMeansUsable(t *testing.T) {
+	t.Parallel()
+	var meanwhile atomic.Pointer[func()]
+	p := newPrograms(t, 1, newCluster(t, 2, func(c *Config) {
+		c.Fault = func(step string) {
+			if step != "follow: journaled" {
+				return
+			}
+			if f := meanwhile.Swap(nil); f != nil {
+				(*f)()
+			}
+		}
+	}))
+	p.scene("a copy is incomplete until a package is carried", func() {
+		e := p.newEntry("carried")
+		p.expect(e)
+		p.synchronize(cluster.ByHand)
+		p.removeCertificates(0, e)
+		p.addCertificate(0, e)
+		p.relabel(0, e, "renewed")
+		p.report(0)
+		for _, reason := range []string{`another label there ("carried")`, "is missing", "is outdated", "Create a certificate package"} {
+			p.says("renewed", coverage.Incomplete, reason)
+		}
+		p.carry(0, 1, p.members[0].Sync.BuildCertificates)
+		p.says("renewed", coverage.Present, "")
+	})
+	p.scene("a deleted object is listed and blocks nothing", func() {
+		e := p.newEntry("deleted")
+		p.expect(e)
+		p.others[1].DeleteClass([]byte(e.id), pkcs11.CKO_PUBLIC_KEY)
+		p.others[1].DeleteClass([]byte(e.id), pkcs11.CKO_CERTIFICATE)
+		p.report(1)
+		p.relabel(0, e, "still deleted")
+		p.says("still deleted", coverage.Present, "")
+		if deleted := p.covered("still deleted").Deleted; len(deleted) != 1 || len(deleted["node2"]) != 2 || len(p.lines(0)) != 3 || len(p.lines(1)) != 1 {
+			p.t.Errorf("listed as deleted: %v; node1 has %q, node2 %q", deleted, p.lines(0), p.lines(1))
+		}
+	})
+	p.scene("a rename during the import of a certificate counts", func() {
+		e := p.newEntry("raced")
+		p.expect(e)
+		rename := func() { p.others[1].Relabel([]byte("raced"), "won") }
+		meanwhile.Store(&rename)
+		p.addCertificate(0, e)
+		e.label = "won"
+		p.expect(e)
+	})
+	pair := func(id string) (private, public hsmtest.Object) {
+		return hsmtest.NewECPair(t, elliptic.P256()).Halves(id, id)
+	}
+	p.scene("copies with different names from the start are not renamed", func() {
+		p.synchronize(cluster.ByHand)
+		private, _ := pair("twice")
+		p.others[0].Create(private)
+		p.report(0)
+		p.others[1].Create(private.With(pkcs11.CKA_LABEL, "otherwise"))
+		p.synchronize(cluster.Automatic)
+		p.says("twice", coverage.Incomplete, "different names from the start")
+		p.others[1].Relabel([]byte("twice"), "twice")
+		p.says("twice", coverage.Present, "")
+	})
+	p.scene("a repeated failure has its cause", func() {
+		p.synchronize(cluster.ByHand)
+		private, public := pair("fixed")
+		for on, modifiable := range []bool{true, false} {
+			p.others[on].Create(public)
+			p.others[on].Create(private.With(pkcs11.CKA_MODIFIABLE, modifiable))
+			p.report(on)
+		}
+		p.others[0].SetID([]byte("fixed"), []byte("moved"))
+		before := p.lines(1)
+		p.synchronize(cluster.Automatic)
+		await.Until(p.t, promptly, "the failure is a problem", func() bool { return strings.Contains(p.covered("fixed").Failures["node2"], "CKA_MODIFIABLE") })
+		p.says("fixed", coverage.Incomplete, "CKA_MODIFIABLE")
+		if !slices.Equal(p.lines(1), before) {
+			p.t.Errorf("node2 had %q, and has %q", before, p.lines(1))
+		}
+	})
+}
