@@ -11,19 +11,28 @@ import (
 
 // A Slot is what the nodes have reported of one slot, at one time. It is not safe for concurrent use.
 type Slot struct {
-	state   *cluster.State
-	slot    cluster.Slot
-	held    map[string]cluster.Inventory
-	now     time.Time
-	decoded map[reconcile.Encoded]reconcile.Entry
-	shared  map[string]reconcile.Goal // by fingerprint
-	trusts  map[string]bool           // by node: whether it trusts all that participate
+	state    *cluster.State
+	slot     cluster.Slot
+	held     map[string]cluster.Inventory
+	now      time.Time
+	decoded  map[reconcile.Encoded]reconcile.Entry
+	shared   map[string]reconcile.Goal // by fingerprint
+	compared map[pairing][]reconcile.Difference
+	helps    map[pairing]bool
+	trusts   map[string]bool // by node: whether it trusts all that participate
+}
+
+// A pairing is a question about a key whose answer is the same for all nodes with these entries.
+type pairing struct {
+	fp            string
+	mine, offered reconcile.Encoded
 }
 
 // In returns the reports on a slot. The policy of slot says which nodes participate.
 func In(s *cluster.State, slot cluster.Slot, now time.Time) *Slot {
 	return &Slot{state: s, slot: slot, held: s.Keys[slot.Label], now: now,
-		decoded: map[reconcile.Encoded]reconcile.Entry{}, shared: map[string]reconcile.Goal{}, trusts: map[string]bool{}}
+		decoded: map[reconcile.Encoded]reconcile.Entry{}, shared: map[string]reconcile.Goal{}, trusts: map[string]bool{},
+		compared: map[pairing][]reconcile.Difference{}, helps: map[pairing]bool{}}
 }
 
 // Copy returns the copy of a key on a node, and whether the node has reported an entry for it. The caller must not change it.
@@ -41,8 +50,19 @@ func (s *Slot) Copy(node, fp string) (reconcile.Copy, bool) {
 	return reconcile.Copy{Entry: e, Bare: bared && !due.After(s.now)}, true
 }
 
-// Shared returns the goal of all nodes that participate. Coverage compares each copy with it.
-func (s *Slot) Shared(fp string) reconcile.Goal {
+// Differences compares the copy on a node with the goal of all participants, trusted or not.
+func (s *Slot) Differences(node, fp string) []reconcile.Difference {
+	asked := pairing{fp: fp, mine: s.held[node].Keys[fp].Entry}
+	list, known := s.compared[asked]
+	if mine, listed := s.Copy(node, fp); listed && !known && s.all(fp).ID.Digest != "" { // else no participant has the key
+		list = s.all(fp).Compare(mine.Entry)
+		s.compared[asked] = list
+	}
+	return list
+}
+
+// all returns the goal of all participants.
+func (s *Slot) all(fp string) reconcile.Goal {
 	g, known := s.shared[fp]
 	if !known {
 		g = reconcile.Merge(s.copies(fp, s.slot.Takes)...)
@@ -54,7 +74,7 @@ func (s *Slot) Shared(fp string) reconcile.Goal {
 // Goal returns what a node follows: its own copy, those of the participants that it trusts, and some more.
 func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
 	if len(more) == 0 && s.slot.Takes(node) && s.trustsAll(node) {
-		return s.Shared(fp)
+		return s.all(fp)
 	}
 	followed := s.copies(fp, func(other string) bool { return other == node || s.slot.Takes(other) && s.state.Trusts(node, other) })
 	return reconcile.Merge(append(followed, more...)...)
@@ -62,16 +82,21 @@ func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
 
 // Helps reports whether a package from one node would change the copy on another.
 func (s *Slot) Helps(from, to, fp string) bool {
-	offered, ok := s.Copy(from, fp)
-	mine, listed := s.Copy(to, fp)
-	if !ok || !listed || from == to {
+	asked := pairing{fp, s.held[to].Keys[fp].Entry, s.held[from].Keys[fp].Entry}
+	if asked.mine.IsZero() || asked.offered.IsZero() || from == to {
 		return false
 	}
-	var more []reconcile.Copy
-	if !s.slot.Takes(from) || !s.state.Trusts(to, from) {
-		more = append(more, offered)
+	usual := s.slot.Takes(from) && s.slot.Takes(to) && s.trustsAll(to)
+	if helps, known := s.helps[asked]; known && usual {
+		return helps
 	}
-	return !s.Goal(to, fp, more...).Follow(mine.Entry, offered.Entry).Same(mine.Entry)
+	offered, _ := s.Copy(from, fp)
+	mine, _ := s.Copy(to, fp)
+	helps := !s.Goal(to, fp, offered).Follow(mine.Entry, offered.Entry).Same(mine.Entry)
+	if usual {
+		s.helps[asked] = helps
+	}
+	return helps
 }
 
 func (s *Slot) trustsAll(node string) bool {

@@ -17,7 +17,7 @@ type Version uint64
 const (
 	superseded Version = 1         // a name from an old package, of which it is only known that it was changed again
 	inherited  Version = 2         // the last change before protocol 4
-	Pending    Version = 1<<53 - 1 // a change that is not in the log yet; see Encoded.Stamp
+	Pending    Version = 1<<53 - 1 // a change that is not in the log yet; see Stamp
 )
 
 // A Name is an ID or a label.
@@ -101,14 +101,18 @@ func contains(list []Issuer, digest string) bool {
 	return slices.ContainsFunc(list, func(i Issuer) bool { return i.Digest == digest })
 }
 
-// held returns the objects that are on the token.
+// held returns the objects that are on the token. The caller must not change them.
 func (e Entry) held() []Object {
-	return slices.DeleteFunc(slices.Clone(e.Objects), func(o Object) bool { return !o.Held() })
+	removed := func(o Object) bool { return !o.Held() }
+	if !slices.ContainsFunc(e.Objects, removed) { // as usual
+		return e.Objects
+	}
+	return slices.DeleteFunc(slices.Clone(e.Objects), removed)
 }
 
 // certificates returns the key's own certificates that are on the token.
 func (e Entry) certificates() []Object {
-	return slices.DeleteFunc(e.held(), func(o Object) bool { return !o.certificate() })
+	return slices.DeleteFunc(slices.Clone(e.Objects), func(o Object) bool { return !o.Held() || !o.certificate() })
 }
 
 // Keeps reports whether e has all own certificates that other has.

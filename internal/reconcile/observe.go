@@ -148,8 +148,8 @@ func (g Goal) remember(e *Entry) {
 // A Change is what a node writes to its token in order to follow other nodes. The node stores it first, so that it does not take
 // its own writes for those of a program, also after a crash.
 type Change struct {
-	From Encoded `json:"from"`
-	To   Encoded `json:"to"`
+	From Entry `json:"from"`
+	To   Entry `json:"to"`
 }
 
 // Reached returns how far the change has come, as the base for Observe. Anything else in seen was changed by a program.
@@ -165,7 +165,7 @@ func (c Change) ReadBack(seen Entry, stored func(digest string) bool) Entry {
 }
 
 func (c Change) reached(seen Entry, stored func(string) bool, readBack bool) Entry {
-	from, to := c.From.Decode(), c.To.Decode()
+	from, to := c.From, c.To
 	name := func(old, intended, is Name) Name {
 		switch {
 		case is.Digest == intended.Digest:

@@ -147,7 +147,7 @@ func TestUpgrade(t *testing.T) {
 func TestModuleShortensALabel(t *testing.T) {
 	s := newSlot("i old")
 	s.report(0, "i long")
-	change := Change{s.copies[1].Encode(), s.goal().Follow(s.copies[1].Entry, s.copies[0].Entry).Encode()}
+	change := Change{s.copies[1].Entry, s.goal().Follow(s.copies[1].Entry, s.copies[0].Entry)}
 	s.copies[1].Entry = s.goal().Observe(change.ReadBack(seen("i lo"), nil), seen("i lo")).Stamp(s.index + 1)
 	if g := s.goal(); g.Label.Digest != "long" || !slices.Equal(g.Compare(s.copies[1].Entry), []Difference{{Part: PartLabel, Kind: Renamed}}) {
 		t.Errorf("the goal is %s, and node2 has %s", g.Encode(), s.copies[1].Encode())
@@ -158,7 +158,7 @@ func TestModuleShortensALabel(t *testing.T) {
 func TestStoppedWhileChangingTheID(t *testing.T) {
 	s := newSlot("old k a=k public=k")
 	s.report(0, "new k a=k public=k")
-	change := Change{s.copies[1].Encode(), s.goal().Follow(s.copies[1].Entry, s.copies[0].Entry).Encode()}
+	change := Change{s.copies[1].Entry, s.goal().Follow(s.copies[1].Entry, s.copies[0].Entry)}
 	s.copies[1].Entry = s.goal().Observe(change.Reached(seen("old k"), func(string) bool { return true }), seen("old k")).Stamp(s.index + 1)
 	s.settle(t, "new k a=k public=k")
 }

@@ -34,8 +34,7 @@ func (w *wayfinder) behind(prints []string) map[cluster.Pair]time.Time {
 // follows reports whether a copy has changes to follow, as seen by all nodes that see its token.
 func (w *wayfinder) follows(node, fp string) bool {
 	current := func(node string) bool {
-		mine, listed := w.reports.Copy(node, fp)
-		return listed && !slices.ContainsFunc(w.reports.Shared(fp).Compare(mine.Entry), reconcile.Difference.Follows)
+		return !w.held[node].Keys[fp].Entry.IsZero() && !slices.ContainsFunc(w.reports.Differences(node, fp), reconcile.Difference.Follows)
 	}
 	h := w.held[node].Keys[fp]
 	return !h.Entry.IsZero() && h.Identified() && !current(node) && !slices.ContainsFunc(w.same[node], current)

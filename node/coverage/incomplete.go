@@ -42,13 +42,11 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 		return nil
 	}
 	found, fp := map[string]faults{}, k.Key.Fingerprint
+	crowded := slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool {
+		return c.held[node].Keys[fp].Certificates <= reconcile.MaxCertificates || !c.slot.Takes(node)
+	})
 	for _, node := range k.verified() {
-		var f faults
-		if mine, listed := c.reports.Copy(node, fp); !listed {
-			f = c.faultsInProtocol3(k, node)
-		} else if goal := c.reports.Shared(fp); goal.ID.Digest != "" { // else no participant has the key
-			f = c.faults(k, node, goal.Compare(mine.Entry))
-		}
+		f := c.faults(k, node, crowded)
 		if len(f.words) > 0 {
 			found[node] = f
 		}
@@ -66,9 +64,13 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 	return found
 }
 
-func (c *comparison) faults(k *KeyCoverage, node string, differences []reconcile.Difference) (f faults) {
+// faults compares one copy with the others. crowded are the nodes on which the key has more certificates than are copied.
+func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f faults) {
 	mine := c.held[node].Keys[k.Key.Fingerprint]
-	for _, d := range differences {
+	if mine.Entry.IsZero() {
+		return c.faultsInProtocol3(k, node)
+	}
+	for _, d := range c.reports.Differences(node, mine.Fingerprint) {
 		if d.Kind == reconcile.Deleted {
 			if k.Deleted == nil {
 				k.Deleted = map[string][]string{}
@@ -83,10 +85,9 @@ func (c *comparison) faults(k *KeyCoverage, node string, differences []reconcile
 			f.remedy = "The copies have had different names from the start, so none is changed automatically: rename the one that is wrong"
 		}
 	}
-	for _, other := range k.Holders {
-		h := c.held[other].Keys[k.Key.Fingerprint]
-		if theirs, _ := c.reports.Copy(other, h.Fingerprint); theirs.Crowded && c.slot.Takes(other) && h.Certs != mine.Certs && h.Certificates >= mine.Certificates {
-			f.words = append(f.words, fmt.Sprintf("it does not have the %d certificates that %s has", h.Certificates, other))
+	for _, other := range crowded {
+		if h := c.held[other].Keys[mine.Fingerprint]; h.Certificates > mine.Certificates || h.Certs != mine.Certs {
+			f.words = append(f.words, fmt.Sprintf("its certificates are not the %d that %s has", h.Certificates, other))
 			f.remedy = fmt.Sprintf("At most %d certificates of a key are copied: remove those that nobody needs", reconcile.MaxCertificates)
 			break
 		}

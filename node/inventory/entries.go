@@ -97,7 +97,7 @@ func (s *scan) stores(digest string) bool {
 // following reports whether this node, and no program, has made a key as it is. The caller holds s.looking.
 func (k *Keys) following(label string, s *scan, h cluster.Held) bool {
 	if c, changing := s.changes[h.Fingerprint]; changing {
-		return h.Entry.Decode().Keeps(c.To.Decode())
+		return h.Entry.Decode().Keeps(c.To)
 	}
 	return h.Entry.IsZero() && k.follower.made(label, h)
 }
@@ -162,7 +162,7 @@ func (e *Edit) Write(ctx context.Context, to map[string]reconcile.Entry, write f
 	known, changes := k.h.State().Keys[e.label][k.h.Name()].Keys, maps.Clone(s.changes)
 	for fp, intended := range to {
 		from, _ := e.Entry(fp)
-		changes[fp] = change{reconcile.Change{From: from.Encode(), To: intended.Encode()}, known[fp].CertsSince}
+		changes[fp] = change{reconcile.Change{From: from, To: intended}, known[fp].CertsSince}
 	}
 	if err := k.storeChanges(e.label, s, changes); err != nil {
 		return err
@@ -178,7 +178,7 @@ func (e *Edit) Write(ctx context.Context, to map[string]reconcile.Entry, write f
 	for _, fp := range done {
 		if h, there := s.held[fp]; there {
 			c := s.changes[fp]
-			c.To = c.ReadBack(h.Entry.Decode(), s.stores).Encode()
+			c.To = c.ReadBack(h.Entry.Decode(), s.stores)
 			c.From = c.To
 			s.changes[fp] = c
 		}

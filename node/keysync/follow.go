@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -35,6 +36,9 @@ func (r *importRun) follow(ctx context.Context) error {
 	}
 	defer edit.End()
 	updates, to := r.updates(edit, prints), map[string]reconcile.Entry{}
+	if n := len(prints) - len(updates); n > 0 {
+		r.pr.Say("the package changes nothing about %s: the names and certificates here are the same, later, or were deleted on purpose", acts.Plural(n, "key"))
+	}
 	if len(updates) == 0 {
 		return nil
 	}
@@ -49,6 +53,7 @@ func (r *importRun) follow(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
+	r.pr.Say("names and certificates of %s updated", acts.Plural(len(done), "key"))
 	for _, u := range updates {
 		now, _ := edit.Entry(u.fp)
 		if slices.Contains(done, u.fp) && !u.goal.Follow(now, u.offered).Same(now) {

@@ -105,7 +105,7 @@ func (y *Importer) Preview(ctx context.Context, actor cluster.Actor, digest stri
 		case ActionSkip:
 			v.There++
 			if p.Content.Scheme == syncpkg.SchemeAttributes {
-				one.Why = "gets the names and certificates of " + s.Header.Source
+				one.Why = "gets the names and certificates of " + s.Header.Source + ", unless they have changed since"
 			} else if n := len(y.missingCertificates(s.Header.Slot, k, objects)); n > 0 {
 				v.Certificates += n
 				one.Why = acts.Plural(n, "certificate") + " added to it"

@@ -178,7 +178,7 @@ func (w *World) remove(n int, c string) (known bool) {
 	me, fact := &w.nodes[n], w.facts.cert(c)
 	delete(me.Certs, c)
 	fact.removed, fact.beside = true, fact.beside || len(me.Certs) > 0
-	if me.journal != nil && me.journal.To.Decode().Object(c).Held() && !me.journal.From.Decode().Object(c).Held() {
+	if me.journal != nil && me.journal.To.Object(c).Held() && !me.journal.From.Object(c).Held() {
 		return false
 	}
 	fact.deleted[n] = w.steps

@@ -195,7 +195,7 @@ func (w *World) deliver(i, end int) {
 	if to.Same(me.entry) {
 		return
 	}
-	me.journal, me.dirty = &reconcile.Change{From: me.entry.Encode(), To: to.Encode()}, true
+	me.journal, me.dirty = &reconcile.Change{From: me.entry, To: to}, true
 	writes := me.writes(to)
 	if end >= 0 {
 		writes = writes[:min(end, len(writes))]
@@ -206,7 +206,7 @@ func (w *World) deliver(i, end int) {
 	if end >= 0 {
 		return
 	}
-	done := me.journal.ReadBack(me.seen(), me.stores).Encode()
+	done := me.journal.ReadBack(me.seen(), me.stores)
 	me.journal, me.offline = &reconcile.Change{From: done, To: done}, end == cutOff
 	w.report(p.to)
 }
