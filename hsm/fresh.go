@@ -23,6 +23,7 @@ func (m *Module) Fresh(ctx context.Context) (Info, error) {
 	if time.Since(f.at) > Recent {
 		f.info, f.err = m.lookApart(ctx)
 		f.at = time.Now()
+		signal(m.cache.wake) // new keys may be hidden like new tokens
 	}
 	return f.info, f.err
 }

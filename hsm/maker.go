@@ -22,13 +22,35 @@ type Maker struct {
 	Own     string `json:"own,omitempty"`     // how the device itself copies keys
 
 	form  *regexp.Regexp // of codes; any when nil
-	words []string       // in lower case; one of them is in what its modules and tokens say of themselves
+	cache caching
+	words []string // in lower case; one of them is in what its modules and tokens say of themselves
+}
+
+// caching is whether a module hides what other programs change after it was initialized.
+type caching int
+
+const (
+	mayCache caching = iota
+	neverCaches
+	caches
+	cachesOnCard // and a second process could end the card's login, so none is started
+)
+
+// sharedNShield has nShield's module look for the objects of other programs. Every child gets it, because the maker is known only
+// once the module is initialized.
+const sharedNShield = "CKNFAST_ASSUME_SINGLE_PROCESS=0"
+
+func (m *Maker) caching() caching {
+	if m == nil {
+		return mayCache
+	}
+	return m.cache
 }
 
 // makers is the table. The first row that fits counts.
 var makers = []Maker{
-	{Name: "SoftHSM 2", Measured: true, Software: true, Guide: "softhsm-and-nss", words: []string{"softhsm"}},
-	{Name: "NSS softoken", Measured: true, Software: true, Guide: "softhsm-and-nss", words: []string{"mozilla"}},
+	{Name: "SoftHSM 2", Measured: true, Software: true, Guide: "softhsm-and-nss", cache: neverCaches, words: []string{"softhsm"}},
+	{Name: "NSS softoken", Measured: true, Software: true, Guide: "softhsm-and-nss", cache: neverCaches, words: []string{"mozilla"}},
 	{Name: "Thales ProtectServer", Guide: "other-devices", words: []string{"protectserver", "protecttoolkit"},
 		Own: "ProtectToolkit copies whole tokens."},
 	{Name: "Thales Luna", Guide: "thales-luna", words: []string{"chrystoki", "luna"},
@@ -63,15 +85,15 @@ var makers = []Maker{
 		Receive: "This needs firmware 2.4 or later.",
 		form:    regexp.MustCompile(`^[0-9A-Fa-f]{4}.`),
 		Own:     "yubihsm-shell copies keys between devices that have the same wrap key."},
-	{Name: "YubiKey PIV", Guide: "other-devices", words: []string{"yubikey", "piv library"}},
-	{Name: "SmartCard-HSM or Nitrokey HSM 2", Guide: "smartcard-hsm-and-nitrokey-hsm-2", words: []string{"smartcard-hsm", "cardcontact"},
+	{Name: "YubiKey PIV", Guide: "other-devices", cache: cachesOnCard, words: []string{"yubikey", "piv library"}},
+	{Name: "SmartCard-HSM or Nitrokey HSM 2", Guide: "smartcard-hsm-and-nitrokey-hsm-2", cache: cachesOnCard, words: []string{"smartcard-hsm", "cardcontact"},
 		Tokens: "sc-hsm-tool initializes the card.",
 		Code:   "6 to 15 characters. Three wrong codes lock the card.",
 		Own:    "sc-hsm-tool copies keys between cards that have the same DKEK."},
 	{Name: "Nitrokey NetHSM", Guide: "other-devices", words: []string{"nethsm"},
 		Own: "The device copies keys by its own backups and clusters."},
-	{Name: "Google Cloud KMS", Guide: "other-devices", words: []string{"google"}},
-	{Name: "TPM 2.0", Guide: "other-devices", words: []string{"tpm2"}},
+	{Name: "Google Cloud KMS", Guide: "other-devices", cache: caches, words: []string{"google"}},
+	{Name: "TPM 2.0", Guide: "other-devices", cache: caches, words: []string{"tpm2"}},
 	{Name: "openCryptoki", Guide: "other-devices", words: []string{"opencryptoki"},
 		Tokens: "pkcsconf creates tokens.",
 		Code:   "4 to 8 characters."},

@@ -46,7 +46,7 @@ type Config struct {
 type Event struct {
 	Up     bool
 	Serial string // the token that is not open any more, or is again; empty for the module itself
-	Err    error  // why, when it is down or closed
+	Err    error  // why, when it is down or closed; with Up, the token is still open and has refused its code elsewhere
 }
 
 // Module runs one PKCS#11 library in a child process.
@@ -64,9 +64,11 @@ type Module struct {
 	held     map[string][]byte // serial -> code of tokens to log in again after a restart
 	shut     map[string]shut   // by serial: tokens that did not open
 	known    map[string]string // serial -> label, of tokens whose address is stored
+	outdated map[string]error  // by serial: how open tokens refused the code that is held
 	epoch    uint64
 
 	fresh  fresh
+	cache  cached
 	lacks  missing
 	secret hush
 	doubts chan struct{} // whether all tokens are open that should be
@@ -89,8 +91,9 @@ func Start(cfg Config) *Module {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	m := &Module{cfg: cfg, stop: stop, done: make(chan struct{}), changed: make(chan struct{}), held: map[string][]byte{},
-		shut: map[string]shut{}, known: map[string]string{}, doubts: make(chan struct{}, 1), wrote: make(chan struct{}, 1)}
+		shut: map[string]shut{}, known: map[string]string{}, outdated: map[string]error{}, doubts: make(chan struct{}, 1), wrote: make(chan struct{}, 1)}
 	m.cfg.Log, m.cfg.hush = cfg.Log.With("module", cfg.Name), m.hush
+	m.cache.wake = make(chan struct{}, 1)
 	go func() {
 		defer close(m.done)
 		var work sync.WaitGroup
@@ -98,6 +101,7 @@ func Start(cfg Config) *Module {
 		work.Go(func() { m.reopen(ctx) })
 		work.Go(func() { m.showOverlooked(ctx) })
 		work.Go(func() { m.watchFiles(ctx) })
+		work.Go(func() { m.followCache(ctx) })
 		m.supervise(ctx)
 	}()
 	return m
@@ -201,6 +205,7 @@ func (m *Module) begin(ctx context.Context) (*process, []Event, error) {
 		return nil, nil, err
 	}
 	p.overlooks = info.Overlooks
+	m.learnCache(ctx, l, info)
 	var tokens []Event
 	for _, serial := range held {
 		code, still := m.Token(serial).Code()
@@ -226,7 +231,10 @@ func (m *Module) begin(ctx context.Context) (*process, []Event, error) {
 
 // openAgain opens a token in a new child, with the code that it took before.
 func (m *Module) openAgain(ctx context.Context, l *lease, serial string, code []byte) error {
-	_, err := call[Empty](ctx, l, OpLogin, CodeArgs{serial, m.label(serial), code}, codeDeadline)
+	err := m.refusal(serial)
+	if err == nil {
+		_, err = call[Empty](ctx, l, OpLogin, CodeArgs{serial, m.label(serial), code}, codeDeadline)
+	}
 	if err != nil {
 		m.cfg.Log.Error("token does not open again", "serial", serial, "error", err)
 		m.stays(serial, err)
@@ -244,6 +252,7 @@ func (m *Module) hold(serial string, code []byte) {
 	defer m.mu.Unlock()
 	clear(m.held[serial])
 	m.held[serial] = bytes.Clone(code)
+	delete(m.outdated, serial)
 	delete(m.shut, serial)
 }
 
@@ -252,6 +261,7 @@ func (m *Module) forget(serial string) {
 	defer m.mu.Unlock()
 	clear(m.held[serial])
 	delete(m.held, serial)
+	delete(m.outdated, serial)
 	delete(m.shut, serial)
 }
 
@@ -323,6 +333,9 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 			l.p.kill()
 			return &Error{Code: Timeout, Object: "module " + l.m.cfg.Name, Detail: op}
 		}
+		if !l.free && !harmless[op] {
+			l.m.cache.worked.Store(time.Now().UnixNano())
+		}
 		if l.p.overlooks && writes[op] {
 			signal(l.m.wrote)
 		}
@@ -358,7 +371,7 @@ func (m *Module) guard(op string, f func() error) error {
 
 // repeatable are the operations that may be done twice. When the child ends during one of them, the
 // next child is asked.
-var repeatable = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpReread: true, OpPublic: true, OpSweep: true, OpSelfTest: true, OpCreates: true}
+var repeatable = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpReread: true, OpPublic: true, OpContents: true, OpSweep: true, OpSelfTest: true, OpCreates: true}
 
 // once enters, calls and leaves.
 func once[R any](ctx context.Context, m *Module, op string, args any, limit time.Duration) (R, error) {

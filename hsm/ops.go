@@ -16,6 +16,8 @@ const (
 	OpGlanced   = "glanced"    // TokenArgs -> Objects: what the last glance found
 	OpReread    = "reread"     // RereadArgs -> Objects
 	OpPublic    = "public"     // PublicArgs -> PublicObjects: what the token shows without its code
+	OpContents  = "contents"   // PublicArgs -> BytesReply: a digest for each object that this child sees
+	OpDatabase  = "database"   // Empty -> BytesReply: the path of the file with the objects, if it is known
 	OpGenerate  = "generate"   // GenerateArgs -> Key
 	OpDestroy   = "destroy"    // RefArgs -> Empty
 	OpRemove    = "remove"     // KeysArgs -> KeysReply: keys with what stands beside them

@@ -149,6 +149,22 @@ func (p *Probe) judge() {
 	p.need(add, "Rename keys, make them non-extractable", "", "C_SetAttributeValue")
 	p.judgeIdentity(add)
 	p.judgeTravel(add, maker)
+	p.judgeCache(add)
+}
+
+// judgeCache says whether keys are noticed that other programs create while the module runs.
+func (p *Probe) judgeCache(add func(string, string, ...string)) {
+	const what = "Notice new keys of other programs"
+	switch p.Maker.caching() {
+	case neverCaches:
+		add(what, Works)
+	case caches:
+		add(what, Works, "The module caches its objects. Keyferry checks them in a second process, and restarts the module when they have changed.")
+	case cachesOnCard:
+		add(what, Fails, cardAdvice)
+	case mayCache:
+		add(what, Unknown, fmt.Sprintf("If the module caches its objects, Keyferry finds that out within %.0f minutes of a new public key or certificate, and then restarts the module when they have changed.", unknownPause.Minutes()))
+	}
 }
 
 // judgeIdentity says whether a node can keep its own keys here.

@@ -80,12 +80,12 @@ func files(t *testing.T, dir string) map[string][]byte {
 
 // What a probe finds out about each device: existing tokens, new tokens, codes, names, identity, keys that leave, and keys that come.
 var found = map[string]string{
-	"luna":      "yes, yes, yes, yes, not known, not known, not known",
-	"nshield":   "yes, no, no, yes, not known, not known, not known",
-	"securosys": "yes, no, no, yes, not known, not known, not known",
-	"cloudhsm":  "yes, no, no, no, not known, not known, not known",
-	"yubihsm2":  "yes, no, no, yes, not known, not known, not known",
-	"sc-hsm":    "yes, no, yes, yes, not known, no, no",
+	"luna":      "yes, yes, yes, yes, not known, not known, not known, not known",
+	"nshield":   "yes, no, no, yes, not known, not known, not known, not known",
+	"securosys": "yes, no, no, yes, not known, not known, not known, not known",
+	"cloudhsm":  "yes, no, no, no, not known, not known, not known, not known",
+	"yubihsm2":  "yes, no, no, yes, not known, not known, not known, not known",
+	"sc-hsm":    "yes, no, yes, yes, not known, no, no, no",
 }
 
 // TestProbeNoToken: of a card reader without a card nothing is known.

@@ -63,7 +63,7 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 		return nil, err
 	}
 	cmd := exec.Command(cfg.Command[0], cfg.Command[1:]...)
-	cmd.Env = os.Environ()
+	cmd.Env = append([]string{sharedNShield}, os.Environ()...) // the last value counts
 	for k, v := range cfg.Env {
 		cmd.Env = append(cmd.Env, k+"="+v)
 	}

@@ -155,7 +155,10 @@ func (m *Module) tryShut(ctx context.Context) {
 	m.mu.Unlock()
 	again := false
 	for serial, code := range due {
-		err := m.Token(serial).TryCode(ctx, code)
+		err := m.refusal(serial)
+		if err == nil {
+			err = m.Token(serial).TryCode(ctx, code)
+		}
 		clear(code)
 		switch {
 		case ctx.Err() != nil:

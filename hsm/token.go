@@ -180,6 +180,8 @@ func (t *Token) SetCode(ctx context.Context, old, code []byte) error {
 			return err
 		}
 	}
+	t.module.cache.logins.Lock()
+	defer t.module.cache.logins.Unlock()
 	_, held := t.module.holds(t.Serial, old)
 	if err := t.module.refresh(ctx, time.Now().Add(-Recent)); err != nil {
 		return err

@@ -70,6 +70,8 @@ var operations = map[string]func(*worker, func(any) error) (any, error){
 	hsm.OpGlanced:   operation((*worker).glanced),
 	hsm.OpGlance:    operation((*worker).glance),
 	hsm.OpPublic:    operation((*worker).publicObjects),
+	hsm.OpContents:  operation((*worker).contents),
+	hsm.OpDatabase:  operation((*worker).database),
 	hsm.OpGenerate:  operation((*worker).generate),
 	hsm.OpDestroy:   operation((*worker).destroy),
 	hsm.OpRemove:    operation((*worker).remove),

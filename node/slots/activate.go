@@ -167,6 +167,10 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 		}
 		was := t.state
 		switch {
+		case e.Serial != "" && e.Up && e.Err != nil: // it is still open, and another program has changed its code
+			if t.refuse(e.Err) {
+				refused = append(refused, t.rec)
+			}
 		case e.Serial != "" && e.Up: // its device is back
 			t.state, t.reason, t.open = cluster.Active, "", true
 		case e.Serial != "": // it did not open again

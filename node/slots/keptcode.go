@@ -146,6 +146,15 @@ func (s *table) lacks(module, function string) bool {
 	return err == nil && mod.KnownToLack(function)
 }
 
+// unnoticed is hsm.Module.Unnoticed for an open slot. The caller holds table.mu.
+func (s *table) unnoticed(t *seat) string {
+	mod, err := s.around.Module(t.rec.Module)
+	if err != nil || !t.open {
+		return ""
+	}
+	return mod.Unnoticed()
+}
+
 // FixedKeys reports whether the module of a slot lets no key be changed, as far as somebody has asked.
 func (s *Slots) FixedKeys(slot string) bool {
 	rec, err := s.record(slot)

@@ -162,6 +162,7 @@ type View struct {
 	FixedKeys bool                 `json:"keys_fixed,omitempty"` // its module cannot rename keys
 	Named     string               `json:"code_named,omitempty"` // "user" or "key": its code begins with the name of a user, or the number of a key
 	Same      cluster.List[string] `json:"same_token,omitzero"`  // other nodes that see the same token: a new code has to be entered there, too
+	Unnoticed string               `json:"unnoticed,omitempty"`  // why changes by other programs may not be listed
 	cluster.CodeFacts
 }
 
@@ -180,7 +181,7 @@ func (s *table) Here() []View {
 		}
 		list = append(list, View{Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module), Label: label, Node: s.h.Name(), Module: t.rec.Module, Serial: t.rec.Serial, Mode: t.rec.Mode,
 			State: t.state, Reason: t.reason, Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
-			Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, Same: cluster.ListOf(s.sameHere(state.Slots[label])...), CodeFacts: t.rec.facts()})
+			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, Same: cluster.ListOf(s.sameHere(state.Slots[label])...), CodeFacts: t.rec.facts()})
 	}
 	return list
 }

@@ -1,0 +1,183 @@
+package hsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Some modules read their objects once, and never show what other programs change later. So a second child is started from time
+// to time. If it sees other objects than the module's own child, that one is restarted. This file decides when; see catchup.go.
+
+const (
+	cachedPause    = 15 * time.Second // between comparisons, for a module that is known to cache
+	unknownPause   = 2 * time.Minute  // for a module that may
+	databasePause  = time.Second      // between looks at the time of a database
+	databaseQuiet  = 3 * time.Second  // since its last write: a child that starts locks it, and the writer would fail
+	databaseAnyway = 10 * time.Minute // without a write: tpm2-pkcs11 can also keep tokens elsewhere
+	compareShare   = 20               // the pause is at least this many times the duration of a comparison
+	compareFailing = 30 * time.Minute // the longest pause after failures
+)
+
+// cached is what a Module knows of the cache in its library.
+type cached struct {
+	wake   chan struct{}
+	source atomic.Pointer[source] // nil before the first child
+	shown  atomic.Bool            // a restart has revealed objects
+	worked atomic.Int64           // when a call last ended that is not harmless, in Unix nanoseconds
+	behind atomic.Pointer[string] // why the last comparison or restart failed
+	logins sync.Mutex             // keeps the second child from trying a code that is being changed
+
+	lasting objectSet // differences that a restart did not end; owned by followCache
+}
+
+// A source is where a child has its objects from.
+type source struct {
+	documented caching
+	database   string    // empty if there is none, or it is not known
+	read       time.Time // the last write to it that the child has certainly read
+}
+
+// written returns when the database was last written to; zero if that is not known.
+func (s *source) written() time.Time {
+	info, err := os.Stat(s.database)
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
+// learnCache notes the source of a new child.
+func (m *Module) learnCache(ctx context.Context, l *lease, info Info) {
+	s := &source{documented: MakerOf(info).caching()}
+	if s.documented != neverCaches {
+		path, _ := call[BytesReply](ctx, l, OpDatabase, Empty{}, keyDeadline) // without it, the clock decides
+		s.database = string(path.Bytes)
+	}
+	if at := s.written(); at.Before(l.p.began) {
+		s.read = at
+	}
+	m.cache.source.Store(s)
+	m.cache.behind.Store(nil) // a new child hides nothing
+}
+
+func (m *Module) caching() caching {
+	switch s := m.cache.source.Load(); {
+	case m.cache.shown.Load():
+		return caches
+	case s == nil:
+		return mayCache
+	default:
+		return s.documented
+	}
+}
+
+// Unnoticed says why changes by other programs may not be listed at present, and what to do. It is empty where they are, and does
+// not wait.
+func (m *Module) Unnoticed() string {
+	if why := m.cache.behind.Load(); why != nil {
+		return *why
+	}
+	if m.caching() == cachesOnCard {
+		return cardAdvice
+	}
+	return ""
+}
+
+const cardAdvice = "The module reads the card once. After another program has changed keys, " + restartAdvice + "."
+
+const restartAdvice = "deactivate the slot and enter its code again, or restart Keyferry"
+
+// A comparison is what was compared, and when the next one may follow.
+type comparison struct {
+	source  *source
+	open    []string  // tokens
+	written time.Time // of the database; zero without one, and after a failure
+	ended   time.Time
+	rest    time.Duration
+	failed  bool
+}
+
+// due reports whether next should follow c now.
+func (c comparison) due(next comparison, s *source, kind caching, asked bool) bool {
+	since := time.Since(c.ended)
+	switch {
+	case kind == neverCaches, kind == cachesOnCard, len(next.open) == 0:
+		return false
+	case next.written.IsZero() && kind == mayCache:
+		return asked || since >= max(c.rest, unknownPause)
+	case next.written.IsZero():
+		return asked || since >= max(c.rest, cachedPause)
+	case time.Since(next.written).Abs() < databaseQuiet:
+		return false
+	case next.written.Equal(s.read), next.written.Equal(c.written) && slices.Equal(next.open, c.open):
+		return asked || since >= max(c.rest, databaseAnyway)
+	}
+	return asked || since >= c.rest
+}
+
+// followCache has the module's child see what other programs change, until ctx ends.
+func (m *Module) followCache(ctx context.Context) {
+	last := comparison{ended: time.Now()}
+	for asked, pause := false, databasePause; ; {
+		select {
+		case <-time.After(pause):
+		case <-m.cache.wake:
+			asked = true
+		case <-ctx.Done():
+			return
+		}
+		s, kind := m.cache.source.Load(), m.caching()
+		if s == nil {
+			continue
+		}
+		next := comparison{source: s, open: m.openTokens(), written: s.written()}
+		if last.failed && (s != last.source || !slices.Equal(next.open, last.open)) { // the cause may be gone
+			last.rest = 0
+		}
+		if pause = cachedPause; s.database != "" {
+			pause = databasePause
+		}
+		if !last.due(next, s, kind, asked) {
+			continue
+		}
+		began := time.Now()
+		differs, err := m.catchUp(ctx, next.open, kind == caches)
+		if ctx.Err() != nil {
+			return
+		}
+		m.noteBehind(err, differs || kind == caches)
+		next.ended, next.failed = time.Now(), err != nil
+		if s.database == "" {
+			next.rest = compareShare * next.ended.Sub(began)
+		} else { // writes set the pace, so no difference can cause restarts in a row
+			m.cache.lasting = nil
+		}
+		if errors.Is(err, errInUse) {
+			next.written, next.rest = time.Time{}, max(next.rest, databaseQuiet)
+		} else if err != nil {
+			next.written, next.rest = time.Time{}, min(max(next.rest, 2*last.rest, cachedPause), compareFailing)
+		}
+		last, asked = next, false
+	}
+}
+
+// noteBehind records a failure for Unnoticed, if the module is known to hide objects. Others may just allow no second process.
+func (m *Module) noteBehind(err error, hides bool) {
+	if err == nil || !hides {
+		m.cache.behind.Store(nil)
+		return
+	}
+	why := fmt.Sprintf("The module shows changes by other programs only after a restart, which is not possible now: %v. Keyferry tries again. If this remains, %s.", err, restartAdvice)
+	if refused(err) {
+		why = fmt.Sprintf("The module shows changes by other programs only after a restart, and a slot would not open again: %v. Deactivate that slot, and enter its new code.", err)
+	}
+	if before := m.cache.behind.Swap(&why); before == nil || *before != why {
+		m.cfg.Log.Warn("changes by other programs may not be listed", "error", err)
+	}
+}

@@ -1,0 +1,219 @@
+package hsm
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+const (
+	compareQuiet = 2 * time.Second // without work that a restart would interrupt
+	compareDrain = time.Second     // how long new calls wait for running ones before the restart is postponed
+)
+
+var errInUse = errors.New("it is in use")
+
+// harmless are the operations after which a restart interrupts nothing: their callers list again and repeat them.
+var harmless = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpPublic: true, OpContents: true, OpSign: true, OpAgree: true}
+
+// An objectSet has objects by what they contain, since handles differ between children.
+type objectSet map[seenObject]bool
+
+type seenObject struct {
+	serial string
+	digest [sha256.Size]byte
+	twin   int // counts equal objects
+}
+
+func (s objectSet) without(other objectSet) objectSet {
+	rest := maps.Clone(s)
+	maps.DeleteFunc(rest, func(o seenObject, _ bool) bool { return other[o] })
+	return rest
+}
+
+func (s objectSet) common(other objectSet) objectSet { return s.without(s.without(other)) }
+
+func (s objectSet) add(serial string, digests []byte) {
+	for digest := range slices.Chunk(digests, sha256.Size) {
+		o := seenObject{serial: serial}
+		copy(o.digest[:], digest)
+		for s[o] {
+			o.twin++
+		}
+		s[o] = true
+	}
+}
+
+// openTokens lists the tokens that are open.
+func (m *Module) openTokens() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.held)), func(serial string) bool { return m.shut[serial].why != nil })
+}
+
+// catchUp restarts the child if it does not show what a new one does. Without login only public objects are compared, and no code
+// is used unless the child lacks some.
+func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differs bool, err error) {
+	current, err := m.contentsApart(ctx, open, login)
+	if err != nil {
+		return false, err
+	}
+	hidden, stale, err := m.compare(ctx, open, current)
+	if err != nil {
+		return false, err
+	}
+	if login {
+		maps.Copy(hidden, stale)
+	}
+	m.cache.lasting = m.cache.lasting.common(hidden)
+	if hidden = hidden.without(m.cache.lasting); len(hidden) == 0 {
+		return false, nil
+	}
+	if !login { // another program may have deleted them in between, and all tokens have to open again
+		if current, err = m.contentsApart(ctx, open, true); err != nil {
+			return true, err
+		}
+		if hidden = hidden.common(current); len(hidden) == 0 {
+			return false, nil
+		}
+	}
+	if err := m.restartQuietly(ctx); err != nil {
+		return true, err
+	}
+	m.cfg.Log.Info("the module was restarted to show what other programs have changed")
+	still, stale, err := m.compare(ctx, open, current)
+	if err != nil {
+		return false, err
+	}
+	maps.Copy(still, stale)
+	if len(hidden.without(still)) > 0 {
+		m.cache.shown.Store(true)
+	}
+	maps.Copy(hidden, m.cache.lasting)
+	m.cache.lasting = still.common(hidden)
+	return false, nil
+}
+
+// contentsApart returns the objects that a new child sees.
+func (m *Module) contentsApart(ctx context.Context, open []string, login bool) (objectSet, error) {
+	for _, serial := range open {
+		if err := m.refusal(serial); err != nil && login {
+			return nil, err
+		}
+	}
+	second, end, err := m.apart(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	objects := objectSet{}
+	for _, serial := range open {
+		if login {
+			if err := m.loginApart(ctx, second, serial); err != nil {
+				return nil, err
+			}
+		}
+		r, err := call[BytesReply](ctx, second, OpContents, PublicArgs{serial, m.label(serial)}, listDeadline)
+		if err == nil && login { // a TPM has few sessions
+			_, err = call[Empty](ctx, second, OpLogout, TokenArgs{serial}, codeDeadline)
+		}
+		if err != nil {
+			return nil, err
+		}
+		objects.add(serial, r.Bytes)
+	}
+	return objects, nil
+}
+
+// compare returns the current objects that the module's own child does not show, and the others that it shows.
+func (m *Module) compare(ctx context.Context, open []string, current objectSet) (hidden, stale objectSet, err error) {
+	listed := objectSet{}
+	for _, serial := range open {
+		r, err := once[BytesReply](ctx, m, OpContents, PublicArgs{serial, m.label(serial)}, listDeadline)
+		if err != nil {
+			return nil, nil, err
+		}
+		listed.add(serial, r.Bytes)
+	}
+	return current.without(listed), listed.without(current), nil
+}
+
+// loginApart opens a token in a second child with the code that is held. If another program has changed that, the token stays open
+// in the module's own child, and the code is never tried again.
+func (m *Module) loginApart(ctx context.Context, second *lease, serial string) error {
+	m.cache.logins.Lock()
+	defer m.cache.logins.Unlock()
+	own, err := m.enter(ctx) // so that no new child tries the code at the same time
+	if err != nil {
+		return err
+	}
+	defer own.leave()
+	code, held := m.Token(serial).Code()
+	defer clear(code)
+	if !held {
+		return errInUse // it was closed meanwhile
+	}
+	_, err = call[Empty](ctx, second, OpLogin, CodeArgs{serial, m.label(serial), code}, codeDeadline)
+	if refused(err) {
+		m.update(func() { m.outdated[serial] = err })
+		m.cfg.Changed(Event{Up: true, Serial: serial, Err: err})
+	}
+	return err
+}
+
+// refusal is why the code that is held for a token must not be tried; nil if it may.
+func (m *Module) refusal(serial string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.outdated[serial]
+}
+
+// restartQuietly restarts the child unless that would interrupt something or close a token. Calls wait for the new child.
+func (m *Module) restartQuietly(ctx context.Context) error {
+	info, err := m.Info(ctx)
+	if err != nil {
+		return err
+	}
+	for _, t := range info.Tokens {
+		if held, _ := m.holds(t.Serial, nil); t.LoggedIn && !held {
+			return fmt.Errorf("token %q would not open again, because its code has changed", t.Label)
+		}
+	}
+	working := func() bool { return time.Since(time.Unix(0, m.cache.worked.Load())) < compareQuiet }
+	if working() {
+		return errInUse
+	}
+	m.mu.Lock()
+	before := m.up
+	if before == nil || m.draining {
+		m.mu.Unlock()
+		return errInUse
+	}
+	m.draining = true
+	m.mu.Unlock()
+	for patience := time.After(compareDrain); ; {
+		m.mu.Lock()
+		busy, changed := m.busy, m.changed
+		m.mu.Unlock()
+		if busy == 0 && !working() {
+			break
+		}
+		select {
+		case <-changed:
+		case <-patience:
+			m.update(func() { m.draining = false })
+			return errInUse
+		}
+	}
+	before.asked.Store(true)
+	before.conn.rw.Close() // not killed: the module gives back what it holds in the device
+	l, err := m.enter(ctx)
+	if err == nil {
+		l.leave()
+	}
+	return err
+}

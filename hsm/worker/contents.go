@@ -1,0 +1,59 @@
+package worker
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/miekg/pkcs11"
+)
+
+// compared are the attributes that tell objects apart, and that every process reads alike. CKA_VALUE is only read of certificates
+// and public data objects.
+var compared = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_MODULUS, pkcs11.CKA_EC_POINT, pkcs11.CKA_VALUE}
+
+// contents returns a SHA-256 digest for each object that this process sees on a token, open or not.
+func (w *worker) contents(a hsm.PublicArgs) (reply hsm.BytesReply, err error) {
+	token, err := w.find(a.Serial, a.Label)
+	if err != nil {
+		return reply, err
+	}
+	name := "token " + a.Serial
+	s, err := w.newSession(token.SlotID)
+	if err != nil {
+		return reply, failure(name, err)
+	}
+	defer w.closeSession(s)
+	var handles []pkcs11.ObjectHandle
+	if err := w.reading(func() error { handles, err = w.handles(s); return err }); err != nil {
+		return reply, failure(name, err)
+	}
+	for _, h := range handles {
+		w.lock.RLock() // for each object, so that no writer waits for all of them
+		o := w.read(s, h)
+		w.lock.RUnlock()
+		if o.loose || o.values == nil {
+			continue
+		}
+		sum := sha256.New()
+		fmt.Fprintf(sum, "%d", o.class)
+		for _, attribute := range compared {
+			fmt.Fprintf(sum, ",%x", o.values[attribute])
+		}
+		reply.Bytes = sum.Sum(reply.Bytes)
+	}
+	return reply, nil
+}
+
+// database returns the path of the database of tpm2-pkcs11, if the module has one open. It searches several folders for it.
+func (w *worker) database(hsm.Empty) (hsm.BytesReply, error) {
+	open, _ := filepath.Glob("/proc/self/fd/*") // the pattern is valid
+	for _, descriptor := range open {
+		if path, err := os.Readlink(descriptor); err == nil && filepath.Base(path) == "tpm2_pkcs11.sqlite3" {
+			return hsm.BytesReply{Bytes: []byte(path)}, nil
+		}
+	}
+	return hsm.BytesReply{}, nil
+}
