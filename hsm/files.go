@@ -15,8 +15,13 @@ import (
 // PKCS#11 tells of no change that another program makes. Modules that are software keep their tokens in files, and the kernel
 // tells of changes to these.
 
-// filesPause is how long changes are collected: an object is written in several steps.
-const filesPause = 20 * time.Millisecond
+// An object is written in several steps, and a look in between has to be repeated. So changes are collected for filesPause, and then
+// until none has come for filesQuiet, but for filesMost at most.
+const (
+	filesPause = 20 * time.Millisecond
+	filesQuiet = 5 * time.Millisecond
+	filesMost  = 100 * time.Millisecond
+)
 
 var (
 	tokenDir  = regexp.MustCompile(`(?m)^\s*directories\.tokendir\s*=\s*(\S.*?)\s*$`)
@@ -79,6 +84,7 @@ func (m *Module) watchFiles(ctx context.Context) {
 // reportWrites calls Config.Written for the events in and below dir.
 func (m *Module) reportWrites(ctx context.Context, w *fsnotify.Watcher, dir string) {
 	var collected <-chan time.Time
+	var first, last time.Time // of the collected events
 	written := map[string]bool{}
 	for {
 		select {
@@ -96,11 +102,15 @@ func (m *Module) reportWrites(ctx context.Context, w *fsnotify.Watcher, dir stri
 				w.Add(e.Name) // a new token is a folder
 			}
 			if filepath.Base(e.Name) != "token.object" && filepath.Ext(e.Name) != ".lock" { // SoftHSM writes these at each login
-				written[m.tokenIn(filepath.Dir(e.Name))] = true
+				written[m.tokenIn(filepath.Dir(e.Name))], last = true, time.Now()
 			}
 		case <-w.Errors: // events were lost, so anything may have changed
 			written[""] = true
 		case <-collected:
+			if wait := filesQuiet - time.Since(last); wait > 0 && time.Since(first) < filesMost {
+				collected = time.After(wait)
+				continue
+			}
 			for serial := range written {
 				m.cfg.Written(serial)
 			}
@@ -110,7 +120,7 @@ func (m *Module) reportWrites(ctx context.Context, w *fsnotify.Watcher, dir stri
 			return
 		}
 		if collected == nil && len(written) > 0 {
-			collected = time.After(filesPause)
+			first, collected = time.Now(), time.After(filesPause)
 		}
 	}
 }

@@ -62,6 +62,7 @@ type (
 		Path     string
 		InitArgs string // handed to C_Initialize as its reserved argument (NSS)
 		Epoch    uint64
+		Files    string // the folder in which the module keeps its tokens, if that is known
 	}
 	InitTokenArgs struct {
 		Label       string

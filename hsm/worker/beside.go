@@ -82,7 +82,7 @@ func dates(start, end time.Time) attributes {
 }
 
 // storeOne puts one object on the token unless one like it is there.
-func (w *worker) storeOne(tr *transfer, key string, a attributes) ([]pkcs11.ObjectHandle, error) {
+func (w *worker) storeOne(tr *transfer, key besideID, a attributes) ([]pkcs11.ObjectHandle, error) {
 	if tr.beside[key] {
 		return nil, nil
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A tokenView is all objects of a token, read under the lock that is still held.
+// A tokenView is all objects of a token, as they are under the lock that is still held.
 type tokenView map[pkcs11.ObjectHandle]object
 
-// changing reads the whole token, and lets f change keys on the ground of that, under one lock for writing: what
+// changing views the whole token, and lets f change keys on the ground of that, under one lock for writing: what
 // may be removed beside a key depends on which other keys there are.
 func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView, pkcs11.ObjectHandle, hsm.Key) hsm.Changed) (hsm.KeysReply, error) {
 	var reply hsm.KeysReply
@@ -30,17 +30,9 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 		t.listing.Lock()
 		defer t.listing.Unlock()
 		return w.writing(func() error {
-			handles, err := w.handles(s)
+			view, err := w.view(s, &t.cache, a.Keys)
 			if err != nil {
 				return err
-			}
-			view := make(tokenView, len(handles))
-			for _, h := range handles {
-				o := w.read(s, h)
-				if was, known := t.cache.objects[h]; known && o.equal(was) {
-					o.pairing = was.pairing
-				}
-				view[h] = o
 			}
 			for _, k := range a.Keys {
 				h := pkcs11.ObjectHandle(k.Ref.Handle)
@@ -56,6 +48,35 @@ func (w *worker) changing(a hsm.KeysArgs, f func(pkcs11.SessionHandle, tokenView
 		})
 	})
 	return reply, failure("token "+a.Serial, err)
+}
+
+// view searches a token and reads its objects. Where the files show that no known object has changed, those that have nothing in
+// common with the keys are taken from the listing. The caller holds both locks.
+func (w *worker) view(s pkcs11.SessionHandle, c *listing, keys []hsm.Key) (tokenView, error) {
+	handles, err := w.handles(s)
+	if err != nil {
+		return nil, err
+	}
+	c.folder.check(len(c.objects))
+	current := c.folder.compared && len(c.round.queue) == 0
+	ids, publics := map[string]bool{}, map[string]bool{}
+	for _, k := range keys {
+		o := c.objects[pkcs11.ObjectHandle(k.Ref.Handle)]
+		ids[string(k.ID)], ids[string(o.values[pkcs11.CKA_ID])], publics[string(k.Public)] = true, true, len(k.Public) > 0
+	}
+	view := make(tokenView, len(handles))
+	for _, h := range handles {
+		was, known := c.objects[h]
+		o := was
+		if !current || !known || was.loose || !was.torn.IsZero() || ids[string(was.values[pkcs11.CKA_ID])] || publics[string(was.public)] {
+			if o = w.readAgain(s, h, was); known && o.equal(was) {
+				o.pairing = was.pairing
+			}
+		}
+		o.values = maps.Clone(o.values) // the listing keeps its own
+		view[h] = o
+	}
+	return view, nil
 }
 
 // inside is the worker for a caller that holds the lock: it takes none.

@@ -69,6 +69,7 @@ static ulong_t ask(list_t *l, int n) {
 import "C"
 
 import (
+	"bytes"
 	"errors"
 	"maps"
 	"unsafe"
@@ -225,6 +226,38 @@ func (c *cryptoki) read(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []u
 		}
 	}
 	return values, short, nil
+}
+
+// same reports, with one call, whether some attributes still have the known values, and those without a value are still missing.
+func (c *cryptoki) same(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, types []uint, known map[uint][]byte) bool {
+	space := func(t uint) int { return len(known[t]) + 8 } // with more than is needed, a length that the module leaves as it is differs
+	total := 0
+	for _, t := range types {
+		total += space(t)
+	}
+	head := C.size_t(len(types)) * C.size_t(unsafe.Sizeof(C.attr_t{}))
+	mem := C.calloc(1, head+C.size_t(total+8*len(types)))
+	defer C.free(mem)
+	arr := unsafe.Slice((*C.attr_t)(mem), len(types))
+	at := unsafe.Add(mem, head)
+	for i, t := range types {
+		arr[i]._type = C.ulong_t(t)
+		if _, has := known[t]; has { // for the others only the size is asked, so that "missing" cannot mean "too long"
+			arr[i].value, arr[i].len = at, C.ulong_t(space(t))
+			at = unsafe.Add(at, (space(t)+7)&^7)
+		}
+	}
+	err := rv(C.get_attributes(c.list, C.ulong_t(s), C.ulong_t(o), &arr[0], C.ulong_t(len(arr))))
+	if err != nil && err != pkcs11.Error(pkcs11.CKR_ATTRIBUTE_SENSITIVE) && err != pkcs11.Error(pkcs11.CKR_ATTRIBUTE_TYPE_INVALID) {
+		return false
+	}
+	for i, t := range types {
+		want, has := known[t]
+		if n := arr[i].len; !has && n != unavailable || has && (n != C.ulong_t(len(want)) || !bytes.Equal(unsafe.Slice((*byte)(arr[i].value), n), want)) {
+			return false
+		}
+	}
+	return true
 }
 
 // cbcData builds the parameter of CKM_AES_CBC_ENCRYPT_DATA (CK_AES_CBC_ENCRYPT_DATA_PARAMS, PKCS#11

@@ -26,8 +26,8 @@ type transfer struct {
 	address   []byte              // on export: the same, SubjectPublicKeyInfo
 	head      []byte              // on import: the package key, wrapped, where it is opened with each key
 
-	beside  map[string]bool // on import: public keys and certificates that are on the token already
-	opening *opening        // of a backup key
+	beside  map[besideID]bool // on import: public keys and certificates that are on the token already
+	opening *opening          // of a backup key
 }
 
 // begin opens a session for a transfer and fills it; on failure nothing stays.

@@ -28,11 +28,11 @@ func (w *worker) importKeys(a hsm.ImportArgs) (hsm.OpenedReply, error) {
 		if err := w.list(tr.token, tr.session, onlyNew); err != nil {
 			return err
 		}
-		tr.beside = map[string]bool{}
+		tr.beside = make(map[besideID]bool, len(tr.token.cache.objects))
 		for _, o := range tr.token.cache.objects {
 			switch o.class {
 			case pkcs11.CKO_PUBLIC_KEY:
-				tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], publicOf(o))] = true
+				tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], o.public)] = true
 			case pkcs11.CKO_CERTIFICATE:
 				tr.beside[besideKey(o.class, o.values[pkcs11.CKA_ID], o.values[pkcs11.CKA_VALUE])] = true
 				tr.beside[besideKey(o.class, nil, o.values[pkcs11.CKA_VALUE])] = true
@@ -43,8 +43,14 @@ func (w *worker) importKeys(a hsm.ImportArgs) (hsm.OpenedReply, error) {
 	return hsm.OpenedReply{Session: id}, err
 }
 
-func besideKey(class uint, id, value []byte) string {
-	return fmt.Sprintf("%d/%x/%x", class, id, value)
+// A besideID tells public key objects and certificates apart.
+type besideID struct {
+	class     uint
+	id, value string
+}
+
+func besideKey(class uint, id, value []byte) besideID {
+	return besideID{class, string(id), string(value)}
 }
 
 // openPackageKey unwraps the package key twice: once so that it opens private keys only, once for

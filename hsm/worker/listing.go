@@ -14,6 +14,8 @@ import (
 type listing struct {
 	generation uint64
 	objects    map[pkcs11.ObjectHandle]object
+	handles    []pkcs11.ObjectHandle // that the last search found
+	folder     folder
 	round      round
 	stale      bool      // objects changed after the reply was made
 	due        time.Time // when keys are to prove themselves that did not yet; zero: never
@@ -131,20 +133,25 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		}
 		u.readRelated() // now, because the search may fail
 	}
-	handles, err := w.present(s, c.objects)
-	if err != nil {
-		return err
+	c.folder.check(len(c.objects))
+	if d == names || d == whole || !c.folder.searched { // these two do not rely on files
+		found, err := w.present(s, c.objects)
+		if err != nil {
+			return err
+		}
+		c.handles = found
+		c.folder.found(len(found))
+		u.dropMissing(found)
 	}
-	u.dropMissing(handles)
-	if d == whole {
+	if handles := c.handles; d == whole {
 		c.round = round{}
+		c.folder.comparing()
 		u.readAll(handles)
 	} else {
-		planned := d
-		if d == allNames && limit > 0 && len(handles) <= fewObjects {
-			planned = whole
+		c.round.plan(handles, c.objects, c.needed(d, limit))
+		if d == allNames {
+			c.folder.comparing()
 		}
-		c.round.plan(handles, c.objects, planned)
 		u.readRecent(handles)
 		if d != onlyNew || limit > 0 {
 			u.continueRound(limit)
@@ -155,6 +162,17 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		w.conclude(t, s)
 	}
 	return nil
+}
+
+// needed returns how much of the known objects a look has to compare.
+func (c *listing) needed(d depth, limit time.Duration) depth {
+	switch {
+	case d == allNames && c.folder.compared:
+		return onlyNew
+	case d == allNames && limit > 0 && len(c.handles) <= fewObjects:
+		return whole
+	}
+	return d
 }
 
 // conclude gives what was read a new generation.

@@ -104,6 +104,29 @@ func (w *worker) read(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) object {
 	return o
 }
 
+// readAgain is read for an object that was read before. One call shows that a key is as it was, where reading it takes up to five.
+// Other classes are left to read, which never asks for CKA_VALUE before it knows the class.
+func (w *worker) readAgain(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object) object {
+	var types []uint
+	switch was.class {
+	case pkcs11.CKO_PRIVATE_KEY:
+		types = readPrivate
+	case pkcs11.CKO_SECRET_KEY:
+		types = readSecret
+	case pkcs11.CKO_PUBLIC_KEY:
+		types = readPublic
+	}
+	if types == nil || was.loose {
+		return w.read(s, h)
+	}
+	known := maps.Clone(was.values)
+	known[pkcs11.CKA_CLASS], known[pkcs11.CKA_TOKEN] = binary.NativeEndian.AppendUint64(nil, uint64(was.class)), []byte{1}
+	if !w.direct.same(s, h, append([]uint{pkcs11.CKA_CLASS, pkcs11.CKA_TOKEN}, types...), known) {
+		return w.read(s, h)
+	}
+	return object{class: was.class, values: was.values, pairing: was.pairing}
+}
+
 // unlisted reports whether a certificate is whole although it was read without its value: that is too large to be listed, or
 // stands elsewhere.
 func (w *worker) unlisted(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) bool {

@@ -34,7 +34,7 @@ func (w *worker) openModule(a hsm.OpenArgs) (hsm.Info, error) {
 	if err != nil {
 		return hsm.Info{}, failure(a.Path, err)
 	}
-	w.epoch, w.ctx, w.direct, w.profile = a.Epoch, ctx, direct, profileFor(info)
+	w.epoch, w.ctx, w.direct, w.profile, w.files = a.Epoch, ctx, direct, profileFor(info), a.Files
 	return w.info(hsm.Empty{})
 }
 
@@ -222,8 +222,9 @@ func (w *worker) login(a hsm.CodeArgs) (hsm.Empty, error) {
 			w.ctx.CloseSession(s)
 			return err
 		}
+		open := &openToken{slot: t.SlotID, held: s, cache: listing{folder: folderOf(w.files, t.Number)}}
 		w.mu.Lock()
-		w.open[a.Serial] = &openToken{slot: t.SlotID, held: s}
+		w.open[a.Serial] = open
 		w.mu.Unlock()
 		held = s
 		return nil

@@ -227,7 +227,7 @@ func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object
 // read in parts only is being written, and stays what it was until it is clear that it stays so. Where the module fails to
 // read it, that is clear only when it can.
 func (w *worker) again(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
-	o := w.read(s, h)
+	o := w.readAgain(s, h, was)
 	switch {
 	case known && o.loose && !was.loose && (o.unread || was.torn.IsZero() || now.Before(was.torn.Add(settling))):
 		if was.torn.IsZero() {

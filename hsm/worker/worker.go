@@ -17,6 +17,7 @@ type worker struct {
 	ctx     *pkcs11.Ctx
 	direct  *cryptoki
 	profile profile
+	files   string // see hsm.OpenArgs
 
 	// lock is held for reading while calls find, read or use objects, and for writing while they make,
 	// change or remove them, log in or change codes. SoftHSM 2.6.1 hands out torn objects otherwise.

@@ -1,0 +1,98 @@
+package hsm_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/miekg/pkcs11"
+)
+
+// largeKeys are enough key pairs for the worker to consult the files of a token.
+const largeKeys = 130
+
+// The files of a large token save searches and comparisons, and hide no change. The faulty module only shows which calls are made.
+func TestFilesOfLargeToken(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	soft := hsmtest.SoftHSM(t, dir)
+	config, faulty := hsmtest.NewFaulty(t, t.TempDir(), soft)
+	named := filepath.Join(dir, "faulty-softhsm.so") // SoftHSM is recognized by its name
+	if err := os.Symlink(config.Path, named); err != nil {
+		t.Fatal(err)
+	}
+	config.Path = named
+	token := hsmtest.NewToken(t, hsmtest.Start(t, config), "large")
+	other := hsmtest.NewForeign(t, soft, "large", hsmtest.Code)
+	other.Make([]byte("old"), "old", largeKeys)
+	look := func(depth hsm.Depth) hsm.Objects {
+		t.Helper()
+		o, err := token.Look(t.Context(), 0, depth)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return o
+	}
+	find := func(o hsm.Objects, id []byte) hsm.Key {
+		t.Helper()
+		i := slices.IndexFunc(o.Keys, func(k hsm.Key) bool { return string(k.ID) == string(id) })
+		if i < 0 {
+			t.Fatalf("no key has the ID %q", id)
+		}
+		return o.Keys[i]
+	}
+	look(hsm.LookAll)
+	look(hsm.LookAll)
+
+	faulty.Set(t, hsmtest.Fault{Call: "C_FindObjectsInit", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR})
+	if o, err := token.LookWithin(t.Context(), 0, hsm.LookAll, time.Nanosecond); err != nil || o.More || len(o.Keys) != largeKeys {
+		t.Fatalf("no file changed, but the token is searched or compared: %d keys, more: %v, %v", len(o.Keys), o.More, err)
+	}
+	if _, err := token.Look(t.Context(), 0, hsm.LookNames); err == nil {
+		t.Error("the periodic look relies on the files")
+	}
+	other.Make([]byte("new"), "new", 1)
+	if _, err := token.Look(t.Context(), 0, hsm.LookAll); err == nil {
+		t.Error("a new file causes no search")
+	}
+	faulty.Set(t)
+	if o, err := token.LookWithin(t.Context(), 0, hsm.LookAll, time.Nanosecond); err != nil || o.More || !hasLabel(o, "new") {
+		t.Errorf("after a failed search the new key is missing, or old keys are compared for it: more: %v, %v", o.More, err)
+	}
+
+	for n, label := range []string{"one", "two", "six", "ten"} { // at once, and with files of the same size
+		other.Relabel(oldID(7), label)
+		other.Relabel(oldID(20+n), label+"!")
+		look(hsm.LookFound) // it sees the files change, and compares no old key
+		if o := look(hsm.LookAll); find(o, oldID(7)).Label != label || !hasLabel(o, label+"!") {
+			t.Errorf("the label %q is not noticed", label)
+		}
+	}
+	other.Delete(oldID(8))
+	if o := look(hsm.LookAll); len(o.Keys) != largeKeys {
+		t.Errorf("%d keys after a deletion", len(o.Keys))
+	}
+
+	other.AllowDerive(oldID(9))
+	key := find(look(hsm.LookFound), oldID(9))
+	if o, err := token.Reread(t.Context(), []hsm.Ref{key.Ref}); err != nil || find(o, oldID(9)).Usage&hsm.UseDerive == 0 {
+		t.Errorf("a new usage is not read: %v", err)
+	}
+
+	look(hsm.LookAll)
+	other.SetID(oldID(10), []byte("taken"))
+	if err := token.Rename(t.Context(), key, []byte("taken"), "renamed"); hsm.CodeOf(err) != hsm.BadInput {
+		t.Errorf("a key gets the ID that another one has just taken: %v", err)
+	}
+	look(hsm.LookAll)
+	if err := token.Rename(t.Context(), key, []byte("free"), "renamed"); err != nil {
+		t.Fatal(err)
+	}
+	if k := find(look(hsm.LookAll), []byte("free")); k.Label != "renamed" || k.PublicStored.Label != "renamed" {
+		t.Errorf("after the rename: %+v", k)
+	}
+}

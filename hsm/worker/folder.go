@@ -1,0 +1,162 @@
+package worker
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A folder holds a token of SoftHSM, which has one file for each object. The stamps of these files show which work on a listing is
+// still valid, at a tenth of the cost of a search. Where they cannot be read or trusted, none is. The zero folder has no files.
+type folder struct {
+	path    string
+	stamp   stamp // of the folder itself, before its files were listed
+	names   []string
+	objects map[string]stamp // by file name
+	others  map[string]stamp // such as the generation number, which tells SoftHSM to list the folder again
+
+	searched bool // no file has changed since the last search
+	compared bool // the names of each known object were read after its file last changed, or are waiting in the round
+}
+
+// A stamp changes with each write to a file. The zero stamp is unknown.
+type stamp struct {
+	inode   uint64
+	size    int64
+	changed int64 // ctime in nanoseconds, which programs cannot set
+}
+
+func (s stamp) same(other stamp) bool { return s == other && s != stamp{} }
+
+// folderOf finds a token among the files of its module. SoftHSM names the folder with a UUID that ends with the serial number.
+func folderOf(files, serial string) folder {
+	entries, _ := os.ReadDir(files)
+	var found []string
+	for _, e := range entries {
+		if serial != "" && strings.HasSuffix(strings.ReplaceAll(e.Name(), "-", ""), serial) {
+			found = append(found, filepath.Join(files, e.Name()))
+		}
+	}
+	if len(found) != 1 {
+		return folder{}
+	}
+	return folder{path: found[0]}
+}
+
+// check reads the stamps again, and withdraws what no longer holds. known is the number of objects in the listing. A small token is
+// always asked, because that costs little.
+func (f *folder) check(known int) {
+	was := *f
+	if f.path == "" || known <= fewObjects || f.scan() != nil {
+		f.forget()
+		return
+	}
+	kept := untouched(was.objects, f.objects)
+	f.compared = was.compared && kept
+	f.searched = was.searched && kept && untouched(was.others, f.others) && len(f.objects)+len(f.others) == len(was.objects)+len(was.others)
+}
+
+// untouched reports whether all files that were there are still the same.
+func untouched(was, now map[string]stamp) bool {
+	for name, s := range was {
+		if !s.same(now[name]) {
+			return false
+		}
+	}
+	return true
+}
+
+// found notes a search that followed check and found n objects. A file that was created in between has no stamp, so a later change to its
+// object would look like a new file.
+func (f *folder) found(n int) {
+	if n > len(f.objects) || !f.stamp.same(stampOf(unix.AT_FDCWD, f.path, tick())) {
+		f.forget()
+		return
+	}
+	f.searched = true
+}
+
+// comparing notes that all names are about to be read.
+func (f *folder) comparing() { f.compared = f.searched }
+
+func (f *folder) forget() { *f = folder{path: f.path} }
+
+// scan replaces the stamps.
+func (f *folder) scan() error {
+	dir, err := os.Open(f.path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	fd := int(dir.Fd())
+	if !local(fd) {
+		return unix.EREMOTE
+	}
+	now, before := tick(), f.stamp
+	if f.stamp = stampOf(fd, ".", now); !f.stamp.same(before) {
+		if f.names, err = dir.Readdirnames(0); err != nil {
+			return err
+		}
+		f.names = slices.DeleteFunc(f.names, func(name string) bool { return strings.HasSuffix(name, ".lock") })
+	}
+	f.objects, f.others = make(map[string]stamp, len(f.names)), map[string]stamp{}
+	for _, name := range f.names {
+		if strings.HasSuffix(name, ".object") && name != "token.object" {
+			f.objects[name] = stampOf(fd, name, now)
+		} else {
+			f.others[name] = stampOf(fd, name, now)
+		}
+	}
+	return nil
+}
+
+// local reports whether only this kernel writes to a file system. Others, such as NFS, show old stamps for a while.
+func local(fd int) bool {
+	var fs unix.Statfs_t
+	if unix.Fstatfs(fd, &fs) != nil {
+		return false
+	}
+	switch uint32(fs.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC, unix.OVERLAYFS_SUPER_MAGIC:
+		return true
+	}
+	return false
+}
+
+// longestTick is the most by which the clock of files advances at a time.
+const longestTick = 10 * time.Millisecond
+
+// tick reads the clock of files, in nanoseconds. If that fails, all files seem to be from the future and get no stamp.
+func tick() int64 {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_REALTIME_COARSE, &now)
+	return now.Nano()
+}
+
+// stampOf returns the stamp of a file; now is an earlier reading of tick. A second write within one tick may leave a stamp as it is.
+// So stampOf waits for the next tick, and gives up on a file that is written again and again.
+func stampOf(dir int, name string, now int64) stamp {
+	for range longestTick/time.Millisecond + 2 {
+		var file unix.Stat_t
+		if unix.Fstatat(dir, name, &file, 0) != nil {
+			break
+		}
+		changed := file.Ctim.Nano()
+		if file.Ctim.Nsec == 0 && now-changed < int64(time.Second) { // some file systems count whole seconds
+			break
+		}
+		if changed < now {
+			return stamp{file.Ino, file.Size, changed}
+		}
+		if changed > tick()+int64(longestTick) { // the clock was set back
+			break
+		}
+		time.Sleep(time.Millisecond)
+		now = tick()
+	}
+	return stamp{}
+}
