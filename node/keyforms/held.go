@@ -85,7 +85,7 @@ func Certs(certs []hsm.Certificate) cluster.Certs {
 // be had is identified by its names, and has an obstacle. Two different keys never have the same.
 func Fingerprint(k hsm.Key) string {
 	if len(k.Public) > 0 || len(k.Check) > 0 {
-		return Packaged(k).Fingerprint()
+		return syncpkg.Key{Class: string(k.Class), Type: k.Type, Public: k.Public, Check: k.Check}.Fingerprint()
 	}
 	return Nameprint(k)
 }

@@ -253,30 +253,7 @@ func (r *importRun) keys(ctx context.Context) error {
 	if len(todo) == 0 {
 		return nil
 	}
-	return r.batches(ctx, todo)
-}
-
-// list returns what is on the token before the import. Reading all attributes of thousands of keys takes seconds. So for an
-// automatic package only names are compared, unless one of its keys then seems to be there already, or in conflict.
-func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
-	if r.y.h.State().Packages[r.pkg.Head.Header.ID].Auto && syncpkg.Wraps(r.pkg.Content.Scheme) && len(r.begun) == 0 {
-		o, err := r.token.Look(ctx, 0, hsm.LookAll)
-		if err != nil || r.allNew(o) {
-			return o, err
-		}
-	}
-	return r.token.Objects(ctx, 0, true)
-}
-
-// allNew reports whether every key of the package can be imported beside the listed ones.
-func (r *importRun) allNew(o hsm.Objects) bool {
-	beside := r.y.sourceHolds(r.pkg)
-	for _, k := range r.pkg.Content.Keys {
-		if action, _ := ActionFor(k, o, beside); action != ActionImport {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Doubt.Code == hsm.DoubtFailed })
+	return r.batches(ctx, objects, todo)
 }
 
 // sweep removes half-made keys of an interrupted run and remembers what it had begun.
@@ -319,8 +296,8 @@ func (r *importRun) envelope(transport tokens.TransportKey) (hsm.Envelope, error
 }
 
 // open opens the package key inside the token, by whichever of its transport keys the package is for.
-func (r *importRun) open(ctx context.Context) (*hsm.Import, error) {
-	keys, err := tokens.TransportKeys(ctx, r.token)
+func (r *importRun) open(ctx context.Context, objects hsm.Objects) (*hsm.Import, error) {
+	keys, err := tokens.TransportKeysIn(objects)
 	if err != nil {
 		return nil, err
 	}

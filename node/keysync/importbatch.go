@@ -13,8 +13,8 @@ import (
 )
 
 // batches imports the keys with the given indexes: journal, then act, then prove.
-func (r *importRun) batches(ctx context.Context, todo []int) error {
-	imp, err := r.open(ctx)
+func (r *importRun) batches(ctx context.Context, objects hsm.Objects, todo []int) error {
+	imp, err := r.open(ctx, objects)
 	if err != nil {
 		return err
 	}

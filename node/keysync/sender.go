@@ -61,7 +61,8 @@ func (y *engine) Nudge() { y.travel.nudge() }
 const (
 	// sendPause and sendShare bound what looking for work costs: the state may change many times a second.
 	sendPause = 20 * time.Millisecond
-	sendShare = 20 // a look of 5 ms is followed by a pause of 100 ms
+	sendShare = 20          // a look of 5 ms is followed by a pause of 100 ms
+	sendSaved = time.Second // of such pauses are made in advance while nothing happens, so that one key does not wait at each step
 	idleMost  = time.Minute
 	fullPause = 2 * time.Second // before it is looked again whether a full disk has room
 
@@ -180,6 +181,7 @@ const (
 // Travel watches the state and begins what there is to do.
 func (y *engine) Travel(ctx context.Context) {
 	wasFull := false
+	var rested time.Time // when the pauses for all looks so far are over
 	for {
 		s, changed := y.h.Cluster.Watch()
 		began := time.Now()
@@ -199,7 +201,8 @@ func (y *engine) Travel(ctx context.Context) {
 		} else {
 			next = began.Add(time.Second)
 		}
-		if !sleep(ctx, max(sendPause, sendShare*time.Since(began))) {
+		rested = time.Now().Add(max(rested.Sub(began), -sendSaved) + sendShare*time.Since(began))
+		if !sleep(ctx, max(sendPause, time.Until(rested))) {
 			return
 		}
 		select {
