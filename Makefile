@@ -15,7 +15,7 @@ TEST_PKGS := curl iproute2 libnss3 libnss3-tools jose jq chromium fonts-inter de
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-model race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes sim size screenshots staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-model race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -110,6 +110,13 @@ bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost lea
 
 bench-sizes: deps-demo ## detection, import and synchronization with 100 to 15,000 objects on a token: to bench/RESULTS.md, in 15 minutes
 	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
+
+bench-beside: deps-demo ## new keys and export as in bench-sizes, with the code of commit OLD and with this one; in 4 minutes
+	@test -n "$(OLD)" || { echo "say which commit: make bench-beside OLD=v1.2"; exit 2; }
+	rm -rf bin/beside && mkdir -p bin/beside && git archive $(OLD) | tar -x -C bin/beside --exclude=bench && cp -r bench bin/beside
+	cd bin/beside && $(GO) test -c -o ../bench-old ./bench && rm -rf ../beside
+	$(GO) test -c -o bin/bench-new ./bench
+	for which in old new; do echo "== $$which"; bin/bench-$$which -test.run '^$$' -test.bench 'Brief$$' -test.benchtime 1x || exit; done
 
 bench: bench-cluster bench-sizes ## both, and export, import, backups and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
 	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Backup|Signing' -benchtime 1x -timeout 30m ./bench

@@ -18,7 +18,7 @@ var sizes = []struct {
 
 // BenchmarkSizes measures detection, export, import and synchronization on tokens of 100, 1,000 and 5,000 objects, beside the bare PKCS#11 calls.
 func BenchmarkSizes(b *testing.B) {
-	t := newTable("Slots by size", "`make bench-sizes`: nodes in one process with a worker each, SoftHSM2, P-256 key pairs of two objects each. 15,000 objects are a full slot: 5,000 key pairs with a certificate each. Idle is one minute, which in a large slot may not include a round of all names; rounds are paced to 0.1 % on average. Changes are 0.5 to 2.5 s apart. The floor is measured in the same run.")
+	t := newTable("Slots by size", "`make bench-sizes`: nodes in one process with a worker each, SoftHSM2, P-256 key pairs of two objects each. 15,000 objects are a full slot: 5,000 key pairs with a certificate each. Idle is one minute, which in a large slot may not include a round of all names; rounds are paced to 0.1 % on average. Changes are 0.5 to 2.5 s apart. An export includes reading all keys again, and is measured in turn with its floor. The floor is measured in the same run.")
 	for _, size := range sizes {
 		if !b.Run(fmt.Sprint("Detect/", size.objects), func(b *testing.B) { detection(b, t, size.objects/2, false) }) ||
 			!b.Run(fmt.Sprint("Copy/", size.objects), func(b *testing.B) { copying(b, t, size.objects, size.rest) }) {
@@ -39,7 +39,7 @@ func BenchmarkBrief(b *testing.B) {
 			f := c.fill(b, "brief", "P-256", size.objects/2)
 			digest, _ := c.export(b, f)
 			c.deliver(b, digest, len(f.keys))
-			c.newKeys(b, t, f.label, size.objects, size.rest)
+			c.newKeys(b, t, f.label, size.objects, size.rest, 5)
 		})
 	}
 	b.Run("Export", func(b *testing.B) { exporting(b, t) })
@@ -69,11 +69,11 @@ func copying(b *testing.B, t *table, objects int, rest time.Duration) {
 	c := newCluster(b, 2)
 	slot, imported, unwrapped := c.measure(b, "P-256", objects/2, 0)
 	t.beside(fmt.Sprintf("%d objects: import of all, with proofs and receipt", objects), []time.Duration{imported}, "`C_UnwrapKey` for each key", unwrapped)
-	c.newKeys(b, t, slot, objects, rest)
+	c.newKeys(b, t, slot, objects, rest, 9)
 }
 
 // newKeys measures how soon single keys can be used on the second node.
-func (c *benchCluster) newKeys(b *testing.B, t *table, slot string, objects int, rest time.Duration) {
+func (c *benchCluster) newKeys(b *testing.B, t *table, slot string, objects int, rest time.Duration, keys int) {
 	if err := c.nodes[0].Sync.SetPolicy(b.Context(), console, slot, cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
 		b.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func (c *benchCluster) newKeys(b *testing.B, t *table, slot string, objects int,
 		return err
 	})
 	var took []time.Duration
-	for i := range 9 {
+	for i := range keys {
 		time.Sleep(rest)
 		took = append(took, travel(b, maker, user, fmt.Appendf(nil, "new %d", i)))
 	}
