@@ -106,10 +106,6 @@ func stateText(s shownApp, n string) string {
 	if s.HasTurn(n, time.Now()) {
 		parts = append(parts, "restarting")
 	}
-	hold := s.States[n].Hold
-	if hold.Cause != "" {
-		parts = append(parts, "restart postponed, because "+hold.Cause)
-	}
 	if r, ok := s.Runs[n]; ok && r.OK {
 		parts = append(parts, "restarted "+ago(r.Time)+": "+r.Reason)
 	} else if ok {
@@ -118,8 +114,8 @@ func stateText(s shownApp, n string) string {
 	if t := s.States[n].Again; !t.IsZero() {
 		parts = append(parts, "next attempt at "+t.Local().Format(time.TimeOnly))
 	}
-	if hold.Stopped() {
-		return strings.Join(parts, "; ") + ". " + hold.Remedy
+	if h := s.States[n].Hold; h.Cause != "" {
+		parts = append(parts, strings.TrimSpace("the next restart is postponed, because "+h.Cause+". "+h.Remedy))
 	}
 	return orDash(strings.Join(parts, "; "))
 }

@@ -75,7 +75,7 @@ func (r round) hold(node string, u urgency, since time.Time) Hold {
 	}
 	if i := slices.IndexFunc(others, r.app.Failed); i >= 0 && u == running {
 		return Hold{"its restart failed on " + others[i],
-			fmt.Sprintf("Fix the application on %[1]s and restart it there, or remove %[1]s from its nodes. The other nodes then continue.", others[i])}
+			fmt.Sprintf("Fix the application on %[1]s and restart it there, or deselect %[1]s in the application's settings. The other nodes then continue.", others[i])}
 	}
 	for _, other := range others {
 		if r.restarting(other) && (u == running || r.answers(other)) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 // TestHold is what node1 decides, in a cluster of three.
@@ -76,6 +77,49 @@ func TestHold(t *testing.T) {
 		}
 		if first, third := r.staggered("node1", now), r.staggered("node3", now); len(s.Instances(r.app)) == 3 && (!first.After(now) || third.Sub(first) != 2*stagger) {
 			t.Errorf("%s: without turns, node1 begins at %v and node3 at %v", name, first, third)
+		}
+	}
+}
+
+// oneSlot stands in for the slots of a node.
+type oneSlot struct {
+	SlotCodes
+	open bool
+}
+
+func (s *oneSlot) Opened(string) (there, open bool) { return true, s.open }
+
+// Only the first restart after a boot is certain that the application is down, however often the daemon starts before it.
+func TestUrgencyAfterStart(t *testing.T) {
+	h := nodetest.Host(t)
+	seat := cluster.Seat{Serial: "1", Module: "softhsm", Mode: cluster.Manual, State: cluster.Active}
+	app := cluster.App{Name: "ejbca", Slots: []string{"ca"}, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "x"}}
+	for _, c := range []cluster.Command{&cluster.PutSeat{Slot: "ca", Seat: seat}, &cluster.PutApp{App: app}} {
+		if _, err := h.Cluster.Apply(t.Context(), c, nodetest.Console); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const none urgency = -1
+	for i, start := range []struct {
+		boot string
+		open []bool // the slot, at each look
+		want urgency
+	}{
+		{"a", []bool{true}, none}, // the application is new
+		{"a", []bool{true}, maybeDown},
+		{"b", []bool{false}, none},
+		{"b", []bool{false, true}, down},
+		{"b", []bool{false, true}, maybeDown},
+		{"c", []bool{true}, down},
+	} {
+		slot := &oneSlot{}
+		a := New(h, slot, Config{})
+		a.boot = start.boot
+		for _, slot.open = range start.open {
+			a.opened()
+		}
+		if p, planned := a.runner.plans["ejbca"]; planned != (start.want != none) || planned && p.urgency != start.want {
+			t.Errorf("start %d: planned %t with urgency %d, want %d", i, planned, p.urgency, start.want)
 		}
 	}
 }
