@@ -147,7 +147,7 @@ var kinds = map[string]kind{
 // the quiet ones stand there when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
 func TrailActs() []string {
 	acts := slices.DeleteFunc(sorted(kinds), func(kind string) bool { return kind == kindBeginAct }) // it stands under the act's name
-	return append(append(acts, ownerReplaced, actStolen, actDeleted, actRestored), noteActs...)
+	return append(append(acts, ownerReplaced, actStolen, actDeleted, actPostponed, actRestored), noteActs...)
 }
 
 // permission is what the actor of cmd needs.

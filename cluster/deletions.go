@@ -11,7 +11,7 @@ import (
 // node is destroyed on the others after a delay, unless somebody keeps it. The same holds for its certificates.
 //
 // The node where it was deleted has to prove that (node/marks.go), and says again after the delay that the key is gone. So
-// nothing follows from a token that was exchanged, restored or cannot be read, or from a node that does not come back.
+// nothing follows from a token that was exchanged, restored or cannot be read, or from a node that is offline then (postponed.go).
 
 const (
 	minDeletions = 5                 // seconds
@@ -25,7 +25,8 @@ const (
 	// maxFollowed bounds the finished orders that are remembered of deletions which were followed: programs retire keys for ever.
 	maxFollowed = 200
 
-	actDeleted = "key.deleted" // by another program
+	actDeleted   = "key.deleted" // by another program
+	actPostponed = "key.postponed"
 )
 
 // DeletionWords say what becomes of a key that a program deletes on one node.
@@ -78,7 +79,7 @@ func (s *State) deleted(c *ReportKeys, held *Inventory, m Meta) {
 	var names []string
 	for _, fp := range c.Deleted {
 		if h, has := held.Keys[fp]; has && h.Certs == "" && h.CertsSince.Equal(m.Time) && slot.followsDeletion(m.Node, h) {
-			held.Bared = with(held.Bared, fp, due)
+			held.bare(fp, due, s.Protocol())
 			names = append(names, "certificates of "+h.Label+" ("+fp+")")
 		}
 		if g, gone := held.Gone[fp]; gone && g.At.Equal(m.Time) && slot.followsDeletion(m.Node, g.Key) {
@@ -128,9 +129,10 @@ func (s *State) isLoss(slot, node string, held *Inventory, now time.Time) bool {
 // stay ends what would follow from the deletion of a key on a node.
 func (i *Inventory) stay(fp string) {
 	if g, gone := i.Gone[fp]; gone && !g.Due.IsZero() {
-		g.Due, g.Loss = time.Time{}, false
+		g.Due, g.Loss, g.Postponed = time.Time{}, false, false
 		i.Gone = with(i.Gone, fp, g)
 	}
+	i.endBaring(fp)
 	if _, bare := i.Bared[fp]; bare {
 		i.Bared = without(i.Bared, fp)
 	}
@@ -196,11 +198,13 @@ func (s *State) appears(slot, fp string, m Meta) {
 }
 
 // FollowDeletion is the word of a node that a key which a program has deleted there is still gone after the delay. With it, the
-// others destroy their copies.
+// others destroy their copies. Since protocol 4 the same goes for deleted certificates.
 type FollowDeletion struct {
 	Slot    string `json:"slot"`
 	Key     string `json:"key"`               // fingerprint
 	Problem string `json:"problem,omitempty"` // why that is not certain any more: then the key stays on the others
+
+	Missed string `json:"missed,omitempty" since:"4"` // the node where it was deleted could not confirm that in time: see postponed.go
 }
 
 func (c *FollowDeletion) Kind() string { return keyFollow }
@@ -210,14 +214,24 @@ func (c *FollowDeletion) describe() (string, string) {
 }
 
 func (c *FollowDeletion) validate() error {
+	if c.Missed != "" {
+		if err := checkName("node name", c.Missed); err != nil {
+			return err
+		}
+	}
 	return check(checkLabel(c.Slot), checkToken("key fingerprint", c.Key), checkText("problem", c.Problem, maxText))
 }
 
 func (c *FollowDeletion) apply(s *State, m Meta) error {
 	inv := s.Keys[c.Slot][m.Node]
 	g, gone := inv.Gone[c.Key]
+	_, baring := inv.Baring[c.Key]
 	switch {
-	case !gone || g.Due.IsZero():
+	case c.Missed != "":
+		return c.postpone(s, m)
+	case baring && c.Problem == "":
+		return c.followBare(s, m)
+	case !gone || g.Due.IsZero() || g.Postponed:
 		return refuse("not-followed", clip(c.Key), c.Slot, m.Node)
 	case g.Loss:
 		return refuse("loss-unconfirmed", c.Slot, m.Node)
@@ -359,7 +373,7 @@ func (c *ConfirmDeletions) apply(s *State, m Meta) error {
 			inv := s.Keys[c.Slot][node]
 			if _, bare := inv.Bared[fp]; bare {
 				found = true
-				inv.Bared = with(inv.Bared, fp, m.Time)
+				inv.confirmBare(fp, m.Time)
 				s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], node, inv))
 			}
 			if !inv.Gone[fp].Due.IsZero() {

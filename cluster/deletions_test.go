@@ -228,7 +228,7 @@ func TestDeletedCertificates(t *testing.T) {
 	bare.Certificates, bare.Certs, bare.Stored, bare.StoredSince = 0, "", "01", time.Time{}
 	report := &ReportKeys{Slot: "zones", Put: []Held{bare}, Deleted: []string{"ksk"}, Complete: true}
 	s := play(t, zones(t, "ksk"), step{"node1", daemon1, report})
-	if due := s.Keys["zones"]["node1"].Bared["ksk"]; !due.Equal(clockOf(s).Add(10 * time.Second)) {
+	if due := s.Keys["zones"]["node1"].Baring["ksk"].Due; !due.Equal(clockOf(s).Add(10 * time.Second)) {
 		t.Fatalf("the others follow at %v", due)
 	}
 	if len(play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}}).Keys["zones"]["node1"].Bared) != 0 {

@@ -23,6 +23,8 @@ type Inventory struct {
 
 	Bared map[string]time.Time `json:"certs_deleted,omitempty" since:"3"` // by fingerprint: keys whose certificates another program has deleted here, and when the others follow
 
+	Baring map[string]Pending `json:"certs_pending,omitempty" since:"4"` // those of Bared that are not confirmed yet; their time there is in the far future
+
 	Left string `json:"left,omitempty" since:"3"` // serial of the token, where the node has left the slot: Gone is remembered in case it comes back
 }
 
@@ -34,6 +36,8 @@ type Gone struct {
 
 	Due  time.Time `json:"due,omitzero" since:"3"`   // another program has deleted it, and from then on the other nodes follow; zero: they do not
 	Loss bool      `json:"loss,omitempty" since:"3"` // it went with most keys of the token, so they follow only once a person says so
+
+	Postponed bool `json:"postponed,omitempty" since:"4"` // the node did not confirm it at Due, so they follow only once a person says so
 }
 
 // Held is one key that a node holds.

@@ -166,7 +166,7 @@ func newCoverageCell(s *situation.Situation, k coverage.KeyCoverage, name string
 	if deleted := k.Deleted[name]; len(deleted) > 0 && k.Nodes[name] == coverage.Present {
 		cell.For, cell.Why = words.Plural(len(deleted), "object")+" deleted here", words.Stopped(words.Sentence(k.DeletedWords(name)))
 	}
-	if d := k.Deletion; d != nil && !d.Loss && k.Nodes[name] == coverage.Present && slices.Contains(d.On, name) {
+	if d := k.Deletion; d != nil && !d.Undecided() && k.Nodes[name] == coverage.Present && slices.Contains(d.On, name) {
 		cell.For, cell.Why = "deleted "+words.Relative(d.Due, s.Now), words.Stopped(words.Sentence(d.String()))
 		if d.Certs {
 			cell.For = "certificates " + cell.For

@@ -224,7 +224,7 @@ a program has deleted on one node are listed with the time when the others delet
 				}
 				for _, k := range w.Deletions {
 					state := "to be deleted " + k.Deletion.Due.UTC().Format(time.RFC3339)
-					if k.Deletion.Loss {
+					if k.Deletion.Undecided() {
 						state = "to be kept or deleted"
 					}
 					row(w.Slot, keyText(k.Key), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), strings.Join(k.Deletion.On, ","), state, k.Reason)
@@ -274,8 +274,8 @@ func (a *app) syncFollow() *cobra.Command {
 		Use:   "follow --slot LABEL {--key NAME... | --all}",
 		Short: "Delete keys on all nodes that a program has deleted on one",
 		Long: `Delete keys on all nodes that a program has deleted on one, without waiting for the time in the
-policy of their slot. If a token has lost most of its keys at once, the other nodes keep theirs
-until somebody runs this command.`,
+policy of their slot. If a token has lost most of its keys at once, or its node was offline when
+the delay ended, the other nodes keep theirs until somebody runs this command.`,
 		Example: "  keyferry sync follow --slot Zones --all",
 	})
 }

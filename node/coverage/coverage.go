@@ -91,7 +91,7 @@ type KeyName struct {
 
 // Leaves reports whether a program has deleted the key on a node, and the others follow by themselves.
 func (k KeyCoverage) Leaves() bool {
-	return k.Deletion != nil && !k.Deletion.Loss && !k.Deletion.Certs
+	return k.Deletion != nil && !k.Deletion.Undecided() && !k.Deletion.Certs
 }
 
 // Single reports whether the key would be lost with one token, as far as is known.

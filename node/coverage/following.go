@@ -17,18 +17,25 @@ type Deletion struct {
 	On    []string  `json:"on"`              // nodes that follow
 	Loss  bool      `json:"loss,omitempty"`  // it went with most keys of the token, so they follow only once a person says so
 	Certs bool      `json:"certs,omitempty"` // its certificates were deleted, and not the key
+
+	Postponed bool `json:"postponed,omitempty"` // Node did not confirm it at Due, so they follow only once a person says so
 }
+
+// Undecided reports whether the other nodes follow only once a person says so.
+func (d Deletion) Undecided() bool { return d.Loss || d.Postponed }
 
 // String says all of it, for people.
 func (d Deletion) String() string {
-	what, follow := "it was deleted", "is deleted"
+	what, follow, stay := "it was deleted", "is deleted", "it stays"
 	if d.Certs {
-		what, follow = "its certificates were deleted", "loses them"
+		what, follow, stay = "its certificates were deleted", "loses them", "they stay"
 	}
 	text := fmt.Sprintf("%s on %s at %s", what, d.Node, instant(d.At))
 	switch {
 	case d.Loss:
 		return text + ", with most keys of that token: it stays on the other nodes until somebody confirms the deletion"
+	case d.Postponed:
+		return fmt.Sprintf("%s; %s was offline or its slot was closed when the delay ended, so %s on the other nodes until somebody confirms the deletion", text, d.Node, stay)
 	case len(d.On) == 0:
 		return text
 	case d.Certs:
@@ -49,7 +56,9 @@ func DeletionOf(s *cluster.State, label, fp string) *Deletion {
 	for node, inv := range s.Keys[label] {
 		d := Deletion{Node: node}
 		if g := inv.Gone[fp]; !g.Due.IsZero() {
-			d.At, d.Due, d.Loss = g.At, g.Due, g.Loss
+			d.At, d.Due, d.Loss, d.Postponed = g.At, g.Due, g.Loss, g.Postponed
+		} else if p, pending := inv.Baring[fp]; pending {
+			d.At, d.Due, d.Certs, d.Postponed = inv.Keys[fp].CertsSince, p.Due, true, p.Postponed
 		} else if due := inv.Bared[fp]; !due.IsZero() {
 			d.At, d.Due, d.Certs = inv.Keys[fp].CertsSince, due, true
 		} else {

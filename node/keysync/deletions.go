@@ -21,36 +21,89 @@ import (
 // where it was deleted says after the delay whether it is still gone, and orders it then. The rest is as if people had ordered it
 // (obey.go).
 
-// followDue begins to tell the others of keys that are still gone after the delay, and returns when to look again.
+// confirmLimit bounds the wait for the cluster to take a confirmation. A node that was cut off must not deliver it when it is back.
+const confirmLimit = 10 * time.Second
+
+// absentAfter is how long after the end of a delay other nodes report that the node is not there to confirm it.
+const absentAfter = 2 * time.Second
+
+// followDue begins to confirm or postpone the deletions whose delay has ended, and returns when to look again.
 func (y *engine) followDue(ctx context.Context, s *cluster.State) (again time.Time) {
 	me, now := y.h.Name(), y.h.Now()
 	for label, slot := range s.Slots {
-		if slot.Sync.Deletions == 0 || !y.around.Slots.IsOpen(label) {
+		if slot.Sync.Deletions == 0 {
 			continue
 		}
-		for _, due := range s.Keys[label][me].Bared {
-			if due.After(now) {
-				again = retry.Soonest(again, due)
+		var confirm []string
+		var missed []cluster.Pair
+		for node, inv := range s.Keys[label] {
+			for _, at := range inv.Bared { // followed by the clock before protocol 4
+				if at.After(now) && node == me {
+					again = retry.Soonest(again, at)
+				}
+			}
+			due, since := inv.Unconfirmed(), now
+			if node == me {
+				since = y.attendance.attend(label, due, now)
+			}
+			if node == me && !y.around.Slots.IsOpen(label) {
+				y.attendance.interrupt(label)
+				since = now
+			}
+			for fp, at := range due {
+				switch {
+				case at.After(now):
+					again = retry.Soonest(again, at)
+				case node == me && since.Before(at):
+					confirm = append(confirm, fp)
+				case node == me || now.Sub(at) >= absentAfter && y.reportsAbsent(s, slot, node):
+					missed = append(missed, cluster.Pair{Key: fp, Node: node})
+				default:
+					again = retry.Soonest(again, now.Add(time.Second))
+				}
 			}
 		}
-		var prints []string
-		for fp, g := range s.Keys[label][me].Gone {
-			switch {
-			case g.Due.IsZero() || g.Loss:
-			case g.Due.After(now):
-				again = retry.Soonest(again, g.Due)
-			default:
-				prints = append(prints, fp)
-			}
+		if len(confirm) > 0 {
+			again = retry.Soonest(again, y.travel.begin(y.h.Go, "follow/"+label, func() error {
+				err := y.follow(ctx, label, confirm)
+				if err != nil && !errors.Is(err, cluster.Conflict) { // which only says that the clock of this node is ahead
+					y.attendance.interrupt(label)
+				}
+				return err
+			}))
 		}
-		if len(prints) > 0 {
-			again = retry.Soonest(again, y.travel.begin(y.h.Go, "follow/"+label, func() error { return y.follow(ctx, label, prints) }))
+		if len(missed) > 0 {
+			again = retry.Soonest(again, y.travel.begin(y.h.Go, "postpone/"+label, func() error { return y.postpone(ctx, label, missed) }))
 		}
 	}
 	return again
 }
 
-// follow has the others destroy keys that were deleted on this node, as far as they are still gone.
+// reportsAbsent reports whether another node is offline, and this one is the first of those that can say so.
+func (y *engine) reportsAbsent(s *cluster.State, slot cluster.Slot, absent string) bool {
+	online := func(node string) bool { return node == y.h.Name() || y.around.Peers.Seen(node).Answers }
+	if online(absent) || s.Follows(&cluster.FollowDeletion{Missed: absent}) != nil {
+		return false
+	}
+	nodes := coverage.TakesPart(slot)
+	first := slices.IndexFunc(nodes, online)
+	return first >= 0 && nodes[first] == y.h.Name()
+}
+
+// postpone leaves deletions to people that were not confirmed in time. Before protocol 4, the keys then count as removed on their node.
+func (y *engine) postpone(ctx context.Context, label string, missed []cluster.Pair) error {
+	var errs []error
+	for _, p := range missed {
+		c := &cluster.FollowDeletion{Slot: label, Key: p.Key, Missed: p.Node, Problem: p.Node + " was offline, or the slot was closed there, when the delay ended"}
+		y.h.State().Spare(c)
+		if _, err := y.h.Cluster.Apply(ctx, c, y.h.Self()); !errors.Is(err, cluster.NotFound) {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// follow has the others delete keys and certificates that were deleted on this node, as far as they are still gone.
 func (y *engine) follow(ctx context.Context, label string, prints []string) error {
 	if err := y.around.Keys.Look(ctx, label); err != nil { // tells of those that are there again
 		return err
@@ -68,20 +121,24 @@ func (y *engine) follow(ctx context.Context, label string, prints []string) erro
 	}
 	s := y.h.State()
 	held := s.Keys[label][y.h.Name()]
+	due := held.Unconfirmed()
 	slices.Sort(prints)
-	var errs []error
 	for _, fp := range prints {
-		g, gone := held.Gone[fp]
-		if !gone || g.Due.IsZero() || g.Loss { // somebody has decided otherwise meanwhile
+		if at, pending := due[fp]; !pending || at.After(y.h.Now()) { // somebody has decided otherwise meanwhile
 			continue
 		}
-		problem := acts.Line(inventory.MayBe(held.Keys, fp, g.Key, g.At, objects))
-		_, err := y.h.Cluster.Apply(ctx, &cluster.FollowDeletion{Slot: label, Key: fp, Problem: problem}, y.h.Self())
-		if !errors.Is(err, cluster.NotFound) {
-			errs = append(errs, err)
+		c := &cluster.FollowDeletion{Slot: label, Key: fp}
+		if g, gone := held.Gone[fp]; gone {
+			c.Problem = acts.Line(inventory.MayBe(held.Keys, fp, g.Key, g.At, objects))
+		}
+		brief, cancel := context.WithTimeout(ctx, confirmLimit)
+		_, err := y.h.Cluster.Apply(brief, c, y.h.Self())
+		cancel()
+		if err != nil && !errors.Is(err, cluster.NotFound) {
+			return err
 		}
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
 // Keep keeps keys that a program has deleted on one node, and brings them back there where that needs nobody's approval.

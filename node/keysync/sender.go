@@ -32,6 +32,8 @@ type engine struct {
 	imports  *Importer
 	travel   travel
 	porter   porter
+
+	attendance attendance
 }
 
 // A porter does what the engine decides on, between a node's tokens and package files: the engine itself. A simulation of more
@@ -199,6 +201,7 @@ func (y *engine) Travel(ctx context.Context) {
 				}
 			}
 		} else {
+			y.attendance.interruptAll()
 			next = began.Add(time.Second)
 		}
 		rested = time.Now().Add(max(rested.Sub(began), -sendSaved) + sendShare*time.Since(began))

@@ -47,16 +47,24 @@ func (v *Situation) deletionProblems() []Problem {
 	keys, gone := 0, 0
 	var next time.Time
 	for _, w := range v.Waiting {
-		before := [2]int{keys, gone}
+		before, postponed := [2]int{keys, gone}, 0
 		for _, k := range w.Deletions {
 			if k.Deletion.Loss {
 				gone++
+				continue
+			}
+			if k.Deletion.Postponed {
+				postponed++
 				continue
 			}
 			keys++
 			if next.IsZero() || k.Deletion.Due.Before(next) {
 				next = k.Deletion.Due
 			}
+		}
+		if postponed > 0 {
+			list = append(list, Problem{Warn, fmt.Sprintf("%s in slot %s %s postponed: the node was offline or its slot was closed when the delay ended.", words.Plural(postponed, "deletion"), w.Slot, words.Are(postponed)),
+				"Other nodes keep these keys and certificates until a crypto officer decides whether to keep or delete them.", paths.Waiting, "Show keys"})
 		}
 		if keys > before[0] {
 			slots = append(slots, w.Slot)

@@ -126,6 +126,7 @@ var actWords = map[string]string{
 	"backup.drilled":    "Result of a drill recorded",
 	"key.deleted":       "Key deleted by another program",
 	"key.follow":        "Deletion carried out on other nodes",
+	"key.postponed":     "Deletion postponed",
 	"keys.keep":         "Deleted keys kept",
 	"deletions.confirm": "Deletions confirmed",
 	"key.accept":        "Key accepted as missing on other nodes",

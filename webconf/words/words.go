@@ -383,7 +383,7 @@ func restartWord(r cluster.Restart) string {
 
 // deletionMark is what becomes of a key that a program has deleted on one node.
 func deletionMark(d coverage.Deletion) Mark {
-	if d.Loss {
+	if d.Undecided() {
 		return Mark{"bad", "bad", "Awaiting your decision"}
 	}
 	return Mark{"warn", "wait", "Other nodes will follow"}
