@@ -130,6 +130,7 @@ var free = map[string]string{
 	"session.end": "whoever has the password comes back", "audit.export": "it looks", "app.restart": "it has its codes", "app.deliver": "a node does it, as the application says that was approved",
 	"certificate.request": "a key signs its own name, and another CA decides", "certificate.import": "a certificate is public, and the key stays",
 	"key.destroy-here": "a node obeys an order that was approved", "key.seal": "a node follows the policy of the slot", "data.take": "public data, as the policy of the slot says",
+	"certs.take":       "likewise",
 	"identity.request": "nothing is replaced yet", "identity.rekey": "node.identity follows", "identity.renew": "the key stays", "owner.make": "owner.replace follows",
 }
 

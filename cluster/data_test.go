@@ -53,3 +53,25 @@ func TestLongestReportOfData(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestReportCertificates: certificates without a key have their own list, and wait for protocol 4.
+func TestReportCertificates(t *testing.T) {
+	anchor, left := testInvite(1), testInvite(2)
+	put := &ReportData{Slot: "zones", Certificates: true, Put: map[string]Datum{anchor: testDatum("1"), left: testDatum("")}}
+	s := play(t, zones(t), step{"node2", daemon2, put})
+	if inv := s.Keys["zones"]["node2"]; len(inv.Keyless.Held) != 2 || len(inv.Data) != 0 {
+		t.Errorf("reported: %+v", inv)
+	}
+	s = play(t, s, step{"node2", daemon2, &ReportData{Slot: "zones", Certificates: true, Remove: []string{anchor, left}}},
+		step{"node2", daemon2, &LeaveSlot{Slot: "zones", Serial: "200"}}, step{"node2", anna, &PutSeat{Slot: "zones", Seat: testSeat("200")}})
+	if gone := s.Keys["zones"]["node2"].Keyless.Gone; len(gone) != 1 || gone[anchor].At.IsZero() {
+		t.Errorf("remembered as deleted after the token has come back: %+v", gone)
+	}
+	on := SyncPolicy{Mode: Automatic, Certificates: true}
+	if protocol(put) != 4 || protocol(&SetSync{Sync: on}) != 4 {
+		t.Error("older programs would get what they cannot read")
+	}
+	if on.Mode = OnApproval; CheckSync(on) == nil {
+		t.Error("certificates would be copied without release")
+	}
+}

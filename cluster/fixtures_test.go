@@ -245,7 +245,7 @@ func succession() []step {
 		{"node3", daemon3, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-7")}}},
 		{"node3", daemon3, &ReportKeys{Slot: "payments", Remove: []string{"key-7"}}},
 		{"node3", daemon3, &LeaveSlot{Slot: "payments", Serial: "300"}},
-	}, signedHistory())
+	}, keylessHistory(), signedHistory())
 }
 
 // backupHistory has a recovery code, and a node that has stored a backup and not the next.

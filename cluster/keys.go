@@ -21,6 +21,8 @@ type Inventory struct {
 	DataGone    map[string]GoneDatum `json:"data_gone,omitempty" since:"2"`    // those that were here, and were removed here
 	DataProblem string               `json:"data_problem,omitempty" since:"2"` // why no more of them can come here
 
+	Keyless Objects `json:"keyless,omitzero" since:"4"` // certificates that belong to no key, by their SHA-256
+
 	Bared map[string]time.Time `json:"certs_deleted,omitempty" since:"3"` // by fingerprint: keys whose certificates another program has deleted here, and when the others follow
 
 	Baring map[string]Pending `json:"certs_pending,omitempty" since:"4"` // those of Bared that are not confirmed yet; their time there is in the far future

@@ -31,8 +31,8 @@ func (c *LeaveSlot) apply(s *State, m Meta) error {
 		held.stay(fp)
 	}
 	s.removeSeat(c.Slot, m.Node)
-	if _, remains := s.Slots[c.Slot]; remains && len(held.Gone)+len(held.DataGone) > 0 {
-		left := Inventory{Gone: held.Gone, DataGone: held.DataGone, Left: seat.Serial}
+	if _, remains := s.Slots[c.Slot]; remains && len(held.Gone)+len(held.DataGone)+len(held.Keyless.Gone) > 0 {
+		left := Inventory{Gone: held.Gone, DataGone: held.DataGone, Keyless: Objects{Gone: held.Keyless.Gone}, Left: seat.Serial}
 		s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, left))
 	}
 	s.turnAway(c.Slot, m)

@@ -18,6 +18,8 @@ type SyncPolicy struct {
 
 	Data bool `json:"data,omitempty" since:"2"` // public data objects travel, too; only with Automatic
 
+	Certificates bool `json:"certificates,omitempty" since:"4"` // so do certificates that belong to no key; only with Automatic
+
 	Deletions int `json:"deletions_after,omitempty" since:"3"` // seconds after which the others follow when a program deletes a key on one node; 0: they keep it
 
 	Set     time.Time `json:"set,omitzero"`
@@ -74,6 +76,9 @@ func (p SyncPolicy) Words() string {
 	if p.Data {
 		words = append(words, "with public data objects")
 	}
+	if p.Certificates {
+		words = append(words, "with certificates that belong to no key")
+	}
 	if p.Deletions > 0 {
 		words = append(words, p.DeletionWords())
 	}
@@ -93,6 +98,9 @@ func CheckSync(p SyncPolicy) error {
 	}
 	if p.Data && p.Mode != Automatic {
 		return errorf(Invalid, "data objects are copied only where keys are synchronized automatically (%s): switch them off", Automatic)
+	}
+	if p.Certificates && p.Mode != Automatic {
+		return errorf(Invalid, "certificates without a key are copied only in mode %s: choose that mode, or switch them off", Automatic)
 	}
 	if len(p.Nodes) > 0 {
 		if err := checkNames("the policy", p.Nodes, maxNodes); err != nil {

@@ -17,7 +17,7 @@ const slotRules = `
 	decides   slot.partition seat.admit seat.level slot.set-mode custody.request slot.rotation
 	recovers  escrow.recover
 	opens     slot.activate slot.deactivate slot.share slot.prepare slot.rotate slot.try-code
-	follows   key.destroy-here key.seal data.take seat.put
+	follows   key.destroy-here key.seal data.take certs.take seat.put
 	elsewhere approval.request act.begin backup.create backup.drill identity.rekey identity.request identity.renew module.change module.register module.remove owner.make node.protect node.unseal app.deliver app.restart audit.export session.end
 `
 

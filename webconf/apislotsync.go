@@ -20,6 +20,7 @@ func apiSetSync(c *call, now keysync.SlotSync, q struct {
 	Seal    *bool     `json:"seal"`
 	Ready   *int      `json:"ready"`
 	Data    *bool     `json:"data"`
+	Certs   *bool     `json:"certificates"`
 	After   *int      `json:"deletions_after"` // seconds; 0: deletions stay
 	Version *uint64   `json:"version"`         // that the author saw; without it, the one there is now
 	DryRun  bool      `json:"dry_run"`
@@ -32,6 +33,7 @@ func apiSetSync(c *call, now keysync.SlotSync, q struct {
 	set(&p.Seal, q.Seal)
 	set(&p.Ready, q.Ready)
 	set(&p.Data, q.Data)
+	set(&p.Certificates, q.Certs)
 	set(&p.Deletions, q.After)
 	if q.DryRun {
 		return c.m.Sync.Foresee(label, p)

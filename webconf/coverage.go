@@ -32,6 +32,7 @@ type coverageView struct {
 	Turn    uint64                 // of what is shown
 	Sources []string               // slots of this node that a package can be made from
 	Same    []sameToken
+	Keyless keylessView
 }
 
 // sameToken is a token that several nodes see.
@@ -97,6 +98,7 @@ func newCoverageView(s *situation.Situation, f situation.KeyFilter, number int) 
 			v.Rows = append(v.Rows, newCoverageRow(s, k))
 		}
 	}
+	v.Keyless = newKeylessView(s, f.Slot)
 	v.Stuck = s.Stuck()
 	v.Stuck = v.Stuck[:min(len(v.Stuck), stuckRows)]
 	v.Sources, v.Same = sources(s), sameTokens(s.Coverage)

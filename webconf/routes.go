@@ -349,6 +349,7 @@ func apiSlotRoutes() []route {
 		{put, v1 + "/custodians/:name", cluster.MayActivate, answerTo(apiSetPassphrase), small}, // of an account that proves itself
 		{get, v1 + "/coverage", cluster.MayView, answer(apiCoverage), none},
 		{get, v1 + "/slots/:label/keys/ready", cluster.MayView, apiReady, none},
+		{get, v1 + "/coverage/certificates", cluster.MayView, answer(apiKeyless), none},
 		{get, v1 + "/slots/:label/keys/types", cluster.MayView, answer(apiKeyTypes), none},
 		{post, v1 + "/slots/:label/keys", cluster.MayManageKeys, answerTo(apiNewKey), small},
 		{get, v1 + "/slots/:label/keys/receiver", cluster.MayManageKeys, answer(apiKeyReceiver), none},

@@ -149,7 +149,7 @@ func newSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *form, seen *
 // samePolicy tells whether two policies say the same.
 func samePolicy(a, b cluster.SyncPolicy) bool {
 	return cmp.Or(a.Mode, cluster.ByHand) == cmp.Or(b.Mode, cluster.ByHand) && slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Types, b.Types) &&
-		a.Most == b.Most && a.Seal == b.Seal && a.Ready == b.Ready && a.Data == b.Data && a.Deletions == b.Deletions
+		a.Most == b.Most && a.Seal == b.Seal && a.Ready == b.Ready && a.Data == b.Data && a.Certificates == b.Certificates && a.Deletions == b.Deletions
 }
 
 // usualDelay leaves a day to notice that a key was deleted by mistake.
@@ -170,6 +170,9 @@ func policyForm(p keysync.SlotSync) *form {
 	}
 	if p.Data {
 		f.Values.Set("data", "yes")
+	}
+	if p.Certificates {
+		f.Values.Set("certificates", "yes")
 	}
 	if p.Deletions > 0 {
 		f.Values.Set("deletions", "follow")
@@ -201,7 +204,7 @@ func (f *form) number(field, what string) int {
 
 // policyOfForm reads the policy that somebody entered.
 func policyOfForm(f *form) cluster.SyncPolicy {
-	p := cluster.SyncPolicy{Mode: f.text("sync"), Seal: f.text("seal") != "", Data: f.text("data") != "", Most: f.number("most", "keys"), Ready: f.number("ready", "nodes")}
+	p := cluster.SyncPolicy{Mode: f.text("sync"), Seal: f.text("seal") != "", Data: f.text("data") != "", Certificates: f.text("certificates") != "", Most: f.number("most", "keys"), Ready: f.number("ready", "nodes")}
 	if f.text("deletions") == "follow" {
 		seconds, err := keysync.ReadDelay(f.text("delay"))
 		if p.Deletions = seconds; err != nil || seconds == 0 {

@@ -128,6 +128,10 @@ func TestDeletionProblems(t *testing.T) {
 		list[1].Severity != situation.Info || list[1].Text != "3 keys in slot Zones were deleted on one node. The other nodes will delete them, too, the first in 60 min." {
 		t.Errorf("%+v", list)
 	}
+	v.Waiting[0].Deletions[0].Deletion.Postponed = true
+	if list = v.WaitingProblems(); len(list) != 3 || list[0].Severity != situation.Warn || !strings.HasPrefix(list[0].Text, "1 deletion in slot Zones is postponed") || !strings.HasPrefix(list[2].Text, "2 keys") {
+		t.Errorf("%+v", list)
+	}
 }
 
 // apiPolicyTest looks at how keys travel, changes it, and lets a key go that waits for that.

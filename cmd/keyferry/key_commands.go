@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) coverageCommand() *cobra.Command {
-	var gaps, why bool
+	var gaps, why, certificates bool
 	var slot, show, on, text string
 	c := &cobra.Command{
 		Use:   "coverage",
@@ -29,7 +29,10 @@ func (a *app) coverageCommand() *cobra.Command {
   certificates-differ  with different certificates on some nodes
   present, incomplete, missing, differs, not-extractable, slot-down, removed, left-out, unknown
 
---why adds the reason for each gap, what to do, and since when it exists.`,
+--why adds the reason for each gap, what to do, and since when it exists.
+
+Certificates that belong to no key are listed after the keys. --certificates lists only those,
+also as JSON.`,
 		Example: "  keyferry coverage --show alone\n  keyferry coverage --slot ca --show missing --node node2 --why",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -38,6 +41,14 @@ func (a *app) coverageCommand() *cobra.Command {
 			}
 			if gaps {
 				show = "gaps"
+			}
+			filtered := show+on+text != ""
+			if certificates && filtered {
+				return errors.New("--certificates can be combined only with --slot and --why: the other flags select keys")
+			}
+			if certificates {
+				list, err := a.keyless(c.Context(), slot)
+				return a.show(list, err, func(row func(...any)) { keylessTable(list, why, row) })
 			}
 			q := url.Values{"slot": {slot}, "show": {show}, "node": {on}, "text": {text}}
 			list, err := get[[]coverage.KeyCoverage](c.Context(), a.client(), "/coverage?"+q.Encode())
@@ -48,6 +59,9 @@ func (a *app) coverageCommand() *cobra.Command {
 				if why {
 					reasonTable(list, row)
 				}
+				if !filtered {
+					a.addKeyless(c.Context(), slot, why, row)
+				}
 			})
 		},
 	}
@@ -56,6 +70,7 @@ func (a *app) coverageCommand() *cobra.Command {
 	c.Flags().StringVar(&show, "show", "", "only keys in this `state`")
 	c.Flags().StringVar(&on, "node", "", "only keys on this `node`, or with --show in that state there")
 	c.Flags().StringVar(&text, "text", "", "only keys with this `text` in their label or ID, or at the start of their fingerprint")
+	c.Flags().BoolVar(&certificates, "certificates", false, "only certificates that belong to no key")
 	c.Flags().BoolVar(&why, "why", false, "show why a key is not on a node, and what to do")
 	return a.dataFlag(c)
 }

@@ -39,6 +39,9 @@ cannot fill every HSM.
 --data on also copies public data objects that programs store with keys, if keys are copied
 automatically. Private ones are never copied.
 
+--certificates on also copies certificates that belong to no key, if keys are copied automatically.
+They can be trust anchors: check them first with "keyferry coverage --certificates".
+
 --deletions is for programs that delete old keys themselves, as in key rollovers. A key that a
 program deletes on one node is deleted on the others after this time, unless somebody keeps it
 ("keyferry sync keep"). With "stay" the others keep it. Setting a time needs the same approvals
@@ -48,7 +51,7 @@ as destroying and removing keys.
 extractable on all of them. It can then never be copied again, not even to a new node.`
 
 func (a *app) slotPolicy() *cobra.Command {
-	var mode, nodes, types, data, deletions string
+	var mode, nodes, types, deletions string
 	var most, ready int
 	var seal, dryRun bool
 	var replaces uint64
@@ -68,7 +71,7 @@ func (a *app) slotPolicy() *cobra.Command {
 					body[cmp.Or(map[string]string{"sync": "mode", "replaces": "version"}[flag], flag)] = v
 				}
 			}
-			if err := readDataRules(c, data, deletions, body); err != nil {
+			if err := readDataRules(c, deletions, body); err != nil {
 				return err
 			}
 			return a.setPolicy(c, args[0], body, dryRun)
@@ -80,20 +83,25 @@ func (a *app) slotPolicy() *cobra.Command {
 	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once; if it lacks more, they wait for release; 0: no limit")
 	c.Flags().BoolVar(&seal, "seal", false, "make keys not extractable as soon as all participating nodes have them; cannot be undone")
 	c.Flags().IntVar(&ready, "ready", 0, "on how many `nodes` a key must be to count as ready; 0: on all participating nodes")
-	c.Flags().StringVar(&data, "data", "", "`on or off`: also copy public data objects, if keys are copied automatically")
+	c.Flags().String("data", "", "`on or off`: also copy public data objects, if keys are copied automatically")
+	c.Flags().String("certificates", "", "`on or off`: also copy certificates that belong to no key, if keys are copied automatically")
 	c.Flags().StringVar(&deletions, "deletions", "", "when a program deletes a key on one node: `stay` on the others, or delete it there after this time, such as 30s, 24h or 7d")
 	c.Flags().Uint64Var(&replaces, "replaces", 0, "only change the policy if its `version` is still this one")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be copied, and change nothing")
 	return a.dataFlag(c)
 }
 
-// readDataRules adds what was said of data objects and deletions to a policy.
-func readDataRules(c *cobra.Command, data, deletions string, body map[string]any) error {
-	if c.Flags().Changed("data") {
-		if data != "on" && data != "off" {
-			return fmt.Errorf("--data must be on or off, not %q", data)
+// readDataRules adds what was said of data objects, certificates and deletions to a policy.
+func readDataRules(c *cobra.Command, deletions string, body map[string]any) error {
+	for _, name := range []string{"data", "certificates"} {
+		if !c.Flags().Changed(name) {
+			continue
 		}
-		body["data"] = data == "on"
+		value := c.Flag(name).Value.String()
+		if value != "on" && value != "off" {
+			return fmt.Errorf("--%s must be on or off, not %q", name, value)
+		}
+		body[name] = value == "on"
 	}
 	if c.Flags().Changed("deletions") {
 		seconds, err := keysync.ReadDelay(deletions)
@@ -172,6 +180,7 @@ func policyRows(p cluster.SyncPolicy, row func(...any)) {
 	row("Key types", cmp.Or(strings.Join(p.Types, ", "), "all"))
 	row("At once", cmp.Or(map[bool]string{true: strconv.Itoa(p.Most) + " keys to a node; if it lacks more, they wait for release"}[p.Most > 0], "no limit"))
 	row("Data objects", map[bool]string{true: "public ones are copied, too", false: "not copied"}[p.Data])
+	row("Certificates", map[bool]string{true: "those without a key are copied, too", false: "those without a key are not copied"}[p.Certificates])
 	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + p.Delay().String()}[p.Deletions > 0], "other nodes keep the key"))
 	row("Sealed", map[bool]string{true: "yes: keys that all participating nodes have can never be copied again", false: "no"}[p.Seal])
 	row("Ready", cmp.Or(map[bool]string{true: "on " + count(p.Ready, "node")}[p.Ready > 0], "on all participating nodes"))

@@ -70,6 +70,7 @@ type scan struct {
 	changes      map[string]change // by fingerprint; nil until they are loaded
 
 	data     map[string]cluster.Datum
+	keyless  keyless
 	noData   bool // the module keeps none
 	receives bool // there is a transport key
 	lost     bool // there was one, and the slot does not know yet
@@ -175,6 +176,7 @@ func (k *Keys) remember(label string, s *scan, objects hsm.Objects) {
 	s.receives = len(transport) > 0
 	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose
 	s.data, s.noData = keyforms.HeldData(objects), objects.Unkept.Data
+	s.keyless.found = s.memo.Keyless(objects)
 }
 
 // publish reports a scan to the cluster and to the slot, and returns when to look again at the latest.
@@ -189,6 +191,10 @@ func (k *Keys) publish(ctx context.Context, label string, s *scan, token *hsm.To
 	if s.lost && again.IsZero() { // the slot may close then, so the cluster first learns which keys are gone
 		s.lost = false
 		k.slots.LostReceiver(label)
+	}
+	ripe, err := k.reportKeyless(ctx, label, s)
+	if again = retry.Soonest(again, ripe); err != nil {
+		return again, err
 	}
 	marked, err := k.marks.renewMark(ctx, label, token)
 	k.h.Overdue.Tried(acts.DueMark, label, err)

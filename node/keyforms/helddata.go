@@ -70,25 +70,31 @@ func Shown(s string) string {
 
 // DataReport is what the cluster does not know yet of the data objects on a token, or that its module keeps none; nil when it knows all.
 func DataReport(data map[string]cluster.Datum, none bool, inv cluster.Inventory) *cluster.ReportData {
-	held := ListedData(data, inv.Data)
-	c := &cluster.ReportData{Put: map[string]cluster.Datum{}}
+	c := &cluster.ReportData{}
 	switch {
 	case none:
 		c.Problem = "its HSM cannot store data objects"
 	case len(data) >= cluster.MaxData:
 		c.Problem = fmt.Sprintf("its token has %d public data objects; only %d are synchronized", len(data), cluster.MaxData)
 	}
+	return changes(c, data, inv.Objects(false))
+}
+
+// changes completes a report with what differs between a token and what the cluster knows of it; nil when nothing does.
+func changes(c *cluster.ReportData, found map[string]cluster.Datum, known cluster.Objects) *cluster.ReportData {
+	held := ListedData(found, known.Held)
+	c.Put = map[string]cluster.Datum{}
 	for name, d := range held {
-		if old, known := inv.Data[name]; !known || old != d {
+		if old, listed := known.Held[name]; !listed || old != d {
 			c.Put[name] = d
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(inv.Data)) {
+	for _, name := range slices.Sorted(maps.Keys(known.Held)) {
 		if _, still := held[name]; !still {
 			c.Remove = append(c.Remove, name)
 		}
 	}
-	if len(c.Put)+len(c.Remove) == 0 && c.Problem == inv.DataProblem {
+	if len(c.Put)+len(c.Remove) == 0 && c.Problem == known.Problem {
 		return nil
 	}
 	return c

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
@@ -42,23 +43,27 @@ type datum struct {
 	values map[string][]string // by digest: the nodes that hold it
 	stuck  string              // why it cannot leave a node
 	same   coverage.Tokens
+	keys   func() slotKeys // only of a certificate: see keyless.go
 }
 
-// slotData gathers the data objects of a slot; with a node, only those that it does not have. It is a pure function of the
+// slotData gathers the objects of one kind in a slot; with a node, only those that it does not have. It is a pure function of the
 // replicated state; its cost is linear in objects times nodes.
-func slotData(s *cluster.State, slot cluster.Slot, without string) []*datum {
-	if !slot.Sync.Data {
+func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without string) []*datum {
+	var keys func() slotKeys
+	if kind.certificates {
+		keys = sync.OnceValue(func() slotKeys { return keysOf(s.Keys[slot.Label]) })
+	} else if !slot.Sync.Data { // what nodes have reported is outdated
 		return nil
 	}
-	all, has, same := map[string]*datum{}, s.Keys[slot.Label][without].Data, coverage.SameTokens(slot)
+	all, has, same := map[string]*datum{}, s.Keys[slot.Label][without].Objects(kind.certificates).Held, coverage.SameTokens(slot)
 	for _, node := range coverage.TakesPart(slot) {
-		for name, d := range s.Keys[slot.Label][node].Data {
+		for name, d := range s.Keys[slot.Label][node].Objects(kind.certificates).Held {
 			if _, skip := has[name]; skip {
 				continue
 			}
 			o := all[name]
 			if o == nil {
-				o = &datum{name: name, first: d, values: map[string][]string{}, same: same}
+				o = &datum{name: name, first: d, values: map[string][]string{}, same: same, keys: keys}
 				all[name] = o
 			}
 			if o.stuck = cmp.Or(o.stuck, d.Obstacle); d.Obstacle == "" {
@@ -79,18 +84,25 @@ type dataPlace struct {
 	from     []string // nodes that can send it; none: it does not come now
 }
 
-// on tells whether a node has the object, or how it gets it. Nothing that has a value is given another: people decide
-// which one is right.
+// on says whether a node has the object, or how it gets it.
 func (o *datum) on(s *cluster.State, slot cluster.Slot, node string) dataPlace {
-	inv, seat := s.Keys[slot.Label][node], slot.Seats[node]
-	mine, has := inv.Data[o.name]
-	gone, removed := inv.DataGone[o.name]
+	if o.keys != nil {
+		return o.certificateOn(s, slot, node, o.place(s, slot, node, true))
+	}
+	return o.place(s, slot, node, false)
+}
+
+// place applies the rules for all objects. Nothing that has a value is given another: people decide which one is right.
+func (o *datum) place(s *cluster.State, slot cluster.Slot, node string, certificate bool) dataPlace {
+	inv, seat := s.Keys[slot.Label][node].Objects(certificate), slot.Seats[node]
+	mine, has := inv.Held[o.name]
+	gone, removed := inv.Gone[o.name]
 	for _, other := range o.same[node] { // which may have looked first
-		theirs := s.Keys[slot.Label][other]
-		if d, there := theirs.Data[o.name]; there && !has {
+		theirs := s.Keys[slot.Label][other].Objects(certificate)
+		if d, there := theirs.Held[o.name]; there && !has {
 			mine, has = d, true
 		}
-		if g, there := theirs.DataGone[o.name]; there && !removed {
+		if g, there := theirs.Gone[o.name]; there && !removed {
 			gone, removed = g, true
 		}
 	}
@@ -126,8 +138,8 @@ func (o *datum) on(s *cluster.State, slot cluster.Slot, node string) dataPlace {
 		return dataPlace{presence: coverage.Removed, reason: fmt.Sprintf("removed on %s at %s; it is copied there again when a program writes it again", node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
 	case values == 0:
 		return dataPlace{presence: coverage.Missing, reason: o.stuck}
-	case inv.DataProblem != "":
-		return dataPlace{presence: coverage.Missing, reason: inv.DataProblem}
+	case inv.Problem != "":
+		return dataPlace{presence: coverage.Missing, reason: inv.Problem}
 	case len(come.from) == 0:
 		return dataPlace{presence: coverage.Missing, reason: fmt.Sprintf("%s does not trust %s, or the slot is closed there", node, strings.Join(others, " or "))}
 	}
@@ -149,7 +161,7 @@ func holders(nodes []string) string {
 func dataObjects(s *cluster.State, slot cluster.Slot) []DataObject {
 	var list []DataObject
 	nodes := coverage.TakesPart(slot)
-	for _, o := range slotData(s, slot, "") {
+	for _, o := range slotData(s, slot, dataKind, "") {
 		d := DataObject{Application: o.first.Application, Label: o.first.Label, ObjectID: o.first.ObjectID, Size: o.first.Size, Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
 		for _, node := range nodes {
 			p := o.on(s, slot, node)

@@ -70,7 +70,7 @@ func (y *Decisions) settable(label string, p cluster.SyncPolicy) (cluster.SyncPo
 	if !ok {
 		return p, noSlot(label)
 	}
-	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal, Ready: p.Ready, Data: p.Data, Deletions: p.Deletions}
+	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
 	if err := cluster.CheckSync(p); err != nil {
 		return p, acts.Refuse("%w", err)
 	}

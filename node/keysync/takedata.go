@@ -25,25 +25,56 @@ import (
 
 const DataPath = "/node/v1/data/"
 
-// maxDataAnswer is more than the longest answer: each object has names of 255 bytes and a value, in base64.
-const maxDataAnswer = cluster.MaxData * 2 * (hsm.MaxData + 3*hsm.MaxLabel)
+// An objectKind is what differs between data objects and certificates without a key. Both cross the link as hsm.Data.
+type objectKind struct {
+	certificates bool
+	noun, path   string
+	act          acts.Act // that takes some
+	largest      int      // bytes of a value
+	atOnce       int      // objects in one act
 
-// dataDue begins to take the data objects that this node lacks, and returns when to look again.
+	copied func(cluster.SyncPolicy) bool
+	name   func(hsm.Data) string // in the replicated state
+	valid  func(hsm.Data) bool
+	listed func(hsm.Data, map[string]cluster.Datum) bool // a node has reported it as one that can be copied
+	list   func(hsm.Objects) []hsm.Data
+	store  func(*hsm.Token, context.Context, []hsm.Data) error
+}
+
+var dataKind = objectKind{
+	noun: "data object", path: DataPath, largest: hsm.MaxData, atOnce: cluster.MaxData,
+	act:    acts.Act{Permission: cluster.MaySynchronize, Name: "data.take"},
+	copied: func(p cluster.SyncPolicy) bool { return p.Data },
+	name:   keyforms.DataName,
+	valid:  func(d hsm.Data) bool { return d.Check() == nil },
+	listed: func(d hsm.Data, held map[string]cluster.Datum) bool { return held[keyforms.DataName(d)].Digest != "" },
+	list:   func(o hsm.Objects) []hsm.Data { return o.Data },
+	store:  (*hsm.Token).StoreData,
+}
+
+// longestAnswer is more than the longest answer: each object has names of 255 bytes and a value, in base64.
+func (k objectKind) longestAnswer() int64 {
+	return int64(cluster.MaxData * 2 * (k.largest + 3*hsm.MaxLabel))
+}
+
+// dataDue begins to take the data objects and certificates that this node lacks, and returns when to look again.
 func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time) {
 	for label := range s.Slots {
-		what := "data/" + label
-		if !y.around.Slots.IsOpen(label) {
-			y.travel.forgive(what)
-			continue
-		}
-		if sources := slices.Sorted(maps.Keys(y.wantedData(s, label))); len(sources) > 0 && y.travel.running("data/") < takesAtOnce { // the end of one has the others looked at again
-			again = retry.Soonest(again, y.travel.begin(y.h.Go, what, func() error {
-				var errs []error
-				for _, source := range sources {
-					errs = append(errs, y.takeData(ctx, label, source))
-				}
-				return errors.Join(errs...)
-			}))
+		for _, kind := range []objectKind{dataKind, keylessKind} {
+			what := "data/" + kind.noun + "/" + label
+			if !y.around.Slots.IsOpen(label) {
+				y.travel.forgive(what)
+				continue
+			}
+			if sources := slices.Sorted(maps.Keys(y.wantedData(s, label, kind))); len(sources) > 0 && y.travel.running("data/") < takesAtOnce { // the end of one has the others looked at again
+				again = retry.Soonest(again, y.travel.begin(y.h.Go, what, func() error {
+					var errs []error
+					for _, source := range sources {
+						errs = append(errs, y.takeData(ctx, label, source, kind))
+					}
+					return errors.Join(errs...)
+				}))
+			}
 		}
 	}
 	return again
@@ -51,13 +82,13 @@ func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time
 
 // wantedData are the data objects that this node lacks and can get now: by the node that is asked for them, the digests by
 // name.
-func (y *engine) wantedData(s *cluster.State, label string) map[string]map[string]string {
+func (y *engine) wantedData(s *cluster.State, label string, kind objectKind) map[string]map[string]string {
 	slot, me := s.Slots[label], y.h.Name()
-	if !slot.Takes(me) || s.Keys[label][me].Reported.IsZero() {
+	if !kind.copied(slot.Sync) || !slot.Takes(me) || s.Keys[label][me].Reported.IsZero() {
 		return nil
 	}
 	wanted := map[string]map[string]string{}
-	for _, o := range slotData(s, slot, me) {
+	for _, o := range slotData(s, slot, kind, me) {
 		place := o.on(s, slot, me)
 		i := slices.IndexFunc(place.from, func(node string) bool { return y.around.Peers.Seen(node).Answers })
 		if i < 0 || slices.ContainsFunc(o.same[me], func(other string) bool { // one node puts it on a token
@@ -75,57 +106,75 @@ func (y *engine) wantedData(s *cluster.State, label string) map[string]map[strin
 }
 
 // takeData gets data objects from another node and puts them on the token.
-func (y *engine) takeData(ctx context.Context, label, source string) error {
+func (y *engine) takeData(ctx context.Context, label, source string, kind objectKind) error {
 	token, err := y.around.Slots.Token(label)
 	if err != nil {
 		return err
 	}
-	sent, err := y.askForData(ctx, label, source)
+	sent, err := y.askForData(ctx, label, source, kind)
 	if err != nil {
 		return err
 	}
 	s := y.h.State()
-	wanted := y.wantedData(s, label)[source] // by what holds now: people may have changed their mind
-	room := cluster.MaxData - len(s.Keys[label][y.h.Name()].Data)
+	wanted := y.wantedData(s, label, kind)[source] // by what holds now: people may have changed their mind
+	room := cluster.MaxData - len(s.Keys[label][y.h.Name()].Objects(kind.certificates).Held)
 	if len(wanted) == 0 {
 		return nil
 	}
-	taken, list := fitting(sent, wanted, room)
+	theirs := s.Keys[label][source].Objects(kind.certificates).Held
+	taken, list := kind.fitting(slices.DeleteFunc(sent, func(d hsm.Data) bool { return !kind.listed(d, theirs) }), wanted, room)
 	if len(taken) == 0 {
-		return fmt.Errorf("node %s does not send the data objects that it is said to hold", source)
+		return fmt.Errorf("node %s does not send the %ss that it is said to hold", source, kind.noun)
 	}
-	take := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "data.take", Object: "slot/" + label, Detail: fmt.Sprintf("%s from %s: %s", acts.Plural(len(taken), "data object"), source, strings.Join(list, ", "))}
-	if err := y.h.Acts.Do(ctx, take, func() error { return token.StoreData(ctx, taken) }); err != nil {
+	first := kind.name(taken[0])
+	for len(taken) > 0 {
+		n, take := min(len(taken), kind.atOnce), kind.act
+		take.Actor, take.Object, take.Detail = y.h.Self(), "slot/"+label, fmt.Sprintf("%s from %s: %s", acts.Plural(n, kind.noun), source, strings.Join(list[:n], ", "))
+		if err := y.h.Acts.Do(ctx, take, func() error { return kind.store(token, ctx, taken[:n]) }); err != nil {
+			return err
+		}
+		taken, list = taken[n:], list[n:]
+	}
+	if err := y.around.Keys.Look(ctx, label); err != nil {
 		return err
 	}
-	return y.around.Keys.Look(ctx, label)
+	if _, still := y.wantedData(y.h.State(), label, kind)[source][first]; still { // an error makes the next try wait
+		return fmt.Errorf("the token does not show a %s that was just stored", kind.noun)
+	}
+	return nil
 }
 
 // fitting are those of the data objects that came which are wanted and have the value that they are said to have, and
 // what they are called.
-func fitting(sent []hsm.Data, wanted map[string]string, room int) (taken []hsm.Data, list []string) {
+func (k objectKind) fitting(sent []hsm.Data, wanted map[string]string, room int) (taken []hsm.Data, list []string) {
+	seen := map[string]bool{}
 	for _, d := range sent {
-		value, is := wanted[keyforms.DataName(d)]
-		if !is || len(taken) == room || d.Check() != nil || keyforms.Digest(d.Value) != value || slices.ContainsFunc(taken, d.Same) {
+		name := k.name(d)
+		value, is := wanted[name]
+		if !is || len(taken) == room || !k.valid(d) || keyforms.Digest(d.Value) != value || seen[name] {
 			continue
 		}
+		seen[name] = true
 		taken, list = append(taken, d), append(list, called(keyforms.Shown(string(d.Application)), keyforms.Shown(string(d.Label)), keyforms.Shown(fmt.Sprintf("%x", d.ObjectID))))
+		if k.certificates { // the audit trail must show which trust anchor came
+			list[len(list)-1] += " (SHA-256 " + name + ")"
+		}
 	}
 	return taken, list
 }
 
-// askForData gets all public data objects that a node holds in a slot.
-func (y *engine) askForData(ctx context.Context, label, source string) (sent []hsm.Data, err error) {
+// askForData gets all objects of one kind that a node holds in a slot.
+func (y *engine) askForData(ctx context.Context, label, source string, kind objectKind) (sent []hsm.Data, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchLimit)
 	defer cancel()
-	err = y.around.Peers.Get(ctx, source, DataPath+url.PathEscape(label), func(r io.Reader) error {
-		answer := json.NewDecoder(io.LimitReader(r, maxDataAnswer))
+	err = y.around.Peers.Get(ctx, source, kind.path+url.PathEscape(label), func(r io.Reader) error {
+		answer := json.NewDecoder(io.LimitReader(r, kind.longestAnswer()))
 		for range cluster.MaxData { // one by one, so that a short text cannot become a long list
 			var d hsm.Data
 			if err := answer.Decode(&d); errors.Is(err, io.EOF) {
 				return nil
 			} else if err != nil {
-				return fmt.Errorf("the data objects of node %s: %w", source, err)
+				return fmt.Errorf("the %ss of node %s: %w", kind.noun, source, err)
 			}
 			sent = append(sent, d)
 		}
@@ -135,27 +184,34 @@ func (y *engine) askForData(ctx context.Context, label, source string) (sent []h
 }
 
 // ServeData gives another node the public data objects of a slot, where the policy of the slot has them travel to it.
-func (y *engine) ServeData(w http.ResponseWriter, r *http.Request) {
+func (y *engine) ServeData(w http.ResponseWriter, r *http.Request) { y.serve(w, r, dataKind) }
+
+// ServeCertificates is ServeData for certificates without a key.
+func (y *engine) ServeCertificates(w http.ResponseWriter, r *http.Request) {
+	y.serve(w, r, keylessKind)
+}
+
+func (y *engine) serve(w http.ResponseWriter, r *http.Request, kind objectKind) {
 	label, peer, s := r.PathValue("slot"), cluster.PeerOf(r), y.h.State()
 	slot := s.Slots[label]
-	if _, seated := slot.Seats[peer]; !seated || !slot.Sync.Data || !slot.Takes(peer) || !slot.Takes(y.h.Name()) || !s.Trusts(peer, y.h.Name()) {
-		http.Error(w, "no such data objects", http.StatusNotFound)
+	if _, seated := slot.Seats[peer]; !seated || !kind.copied(slot.Sync) || !slot.Takes(peer) || !slot.Takes(y.h.Name()) || !s.Trusts(peer, y.h.Name()) {
+		http.Error(w, "no such "+kind.noun+"s", http.StatusNotFound)
 		return
 	}
 	token, err := y.around.Slots.Token(label)
 	if err == nil {
 		var o hsm.Objects
 		if o, err = token.Objects(r.Context(), 0, false); err == nil {
-			listed := s.Keys[label][y.h.Name()].Data
+			held := s.Keys[label][y.h.Name()].Objects(kind.certificates).Held
 			answer := json.NewEncoder(w)
-			for _, d := range o.Data {
-				if listed[keyforms.DataName(d)].Digest != "" {
+			for _, d := range kind.list(o) {
+				if kind.listed(d, held) {
 					answer.Encode(d)
 				}
 			}
 			return
 		}
 	}
-	y.h.Log.Warn("another node asks for data objects that cannot be read", "slot", label, "node", peer, "error", err)
+	y.h.Log.Warn("another node asks for objects that cannot be read", "kind", kind.noun, "slot", label, "node", peer, "error", err)
 	http.Error(w, "the slot cannot be read now", http.StatusServiceUnavailable)
 }

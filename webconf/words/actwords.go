@@ -145,6 +145,7 @@ var actWords = map[string]string{
 	"key.destroy-here": "Key destroyed on a node",
 	"key.seal":         "Key sealed on a node",
 	"data.take":        "Data objects copied from another node",
+	"certs.take":       "Certificates without a key copied from another node",
 
 	"package.undelivered": "Package not accepted",
 

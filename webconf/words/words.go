@@ -83,6 +83,9 @@ func TravelWords(p cluster.SyncPolicy) string {
 	if p.Data {
 		words = append(words, "with public data objects")
 	}
+	if p.Certificates {
+		words = append(words, "with certificates that belong to no key")
+	}
 	if p.Deletions > 0 {
 		words = append(words, p.DeletionWords())
 	}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+)
+
+// keyless gets the certificates that belong to no key: those of one slot, or of all.
+func (a *app) keyless(ctx context.Context, slot string) ([]keysync.KeylessCertificate, error) {
+	return get[[]keysync.KeylessCertificate](ctx, a.client(), "/coverage/certificates?"+url.Values{"slot": {slot}}.Encode())
+}
+
+// addKeyless appends those certificates to the table of keys, if there are any.
+func (a *app) addKeyless(ctx context.Context, slot string, why bool, row func(...any)) {
+	list, err := a.keyless(ctx, slot)
+	if e, ok := errors.AsType[*apiError](err); ok && e.Code == "not_found" { // the daemon is older than this program
+		return
+	}
+	switch {
+	case err != nil:
+		row("")
+		row("Certificates without a key cannot be listed: " + err.Error())
+	case len(list) > 0:
+		row("")
+		keylessTable(list, why, row)
+	}
+}
+
+func keylessTable(list []keysync.KeylessCertificate, why bool, row func(...any)) {
+	row(count(len(list), "certificate") + " without a key")
+	if len(list) == 0 {
+		return
+	}
+	row("SLOT", "CERTIFICATE", "SUBJECT", "SHA-256", "ON", "NOT ON")
+	for _, c := range list {
+		var lacks []string
+		for _, node := range slices.Sorted(maps.Keys(c.Nodes)) {
+			if p := c.Nodes[node]; p != coverage.Present {
+				lacks = append(lacks, fmt.Sprintf("%s (%s)", node, p))
+			}
+		}
+		row(c.Slot, orDash(c.Label), orDash(c.Subject), fmt.Sprintf("%.16s", c.SHA256), orDash(strings.Join(c.Holders(), ", ")), orDash(strings.Join(lacks, ", ")))
+	}
+	if !why || !slices.ContainsFunc(list, func(c keysync.KeylessCertificate) bool { return len(c.Reasons) > 0 }) {
+		return
+	}
+	row("")
+	row("CERTIFICATE", "NODE", "WHY")
+	for _, c := range list {
+		for _, node := range slices.Sorted(maps.Keys(c.Reasons)) {
+			row(c.Called(), node, c.Reasons[node])
+		}
+	}
+}

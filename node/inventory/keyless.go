@@ -1,0 +1,137 @@
+package inventory
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/retry"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// protocolKeyless is the first protocol in which nodes report certificates that belong to no key.
+const protocolKeyless = 4
+
+// keylessFor is how long a certificate must be without a key before it is reported. Programs store and rename a key and its
+// certificates one after the other.
+const keylessFor = 2 * time.Second
+
+// leftBehind is the obstacle of a certificate that has, or had, to do with a key of the slot.
+const leftBehind = "it is from a key of this slot, and was left behind by a renewal, a deletion or a change of its ID: delete it, or add it on each node that needs it"
+
+// keyless are the certificates on a token that belong to no key.
+type keyless struct {
+	found map[string]hsm.Certificate // by digest
+	since map[string]time.Time       // when those were first seen that the cluster does not know
+}
+
+// reportKeyless tells the cluster what has changed about certificates without a key, and returns when to look again.
+func (k *Keys) reportKeyless(ctx context.Context, label string, s *scan) (again time.Time, err error) {
+	state, me := k.h.State(), k.h.Name()
+	slot := state.Slots[label]
+	if _, seated := slot.Seats[me]; !seated || !slot.Takes(me) || s.protocol < protocolKeyless {
+		return again, nil
+	}
+	held, again := s.keyless.held(state, label, me, time.Now())
+	if c := keyforms.CertificateReport(held, state.Keys[label][me]); c != nil {
+		c.Slot = label
+		_, err = k.h.Cluster.Apply(ctx, c, k.h.Self())
+	}
+	return again, err
+}
+
+// held describes the certificates that can be reported now, and returns when the next one can. Whether one was left behind is
+// decided once, because the cluster forgets old keys.
+func (l *keyless) held(s *cluster.State, slot, me string, now time.Time) (held map[string]cluster.Datum, again time.Time) {
+	held, first := make(map[string]cluster.Datum, len(l.found)), l.since
+	l.since = map[string]time.Time{}
+	var past *keyHistory
+	for digest, c := range l.found {
+		known, listed := s.Keys[slot][me].Keyless.Held[digest]
+		left := known.Obstacle == leftBehind
+		if !listed {
+			if l.since[digest] = first[digest]; first[digest].IsZero() {
+				l.since[digest] = now
+			}
+			if ripe := l.since[digest].Add(keylessFor); now.Before(ripe) && !listedElsewhere(s.Keys[slot], digest) {
+				again = retry.Soonest(again, ripe)
+				continue
+			}
+			if past == nil {
+				past = historyOf(s, slot, me)
+			}
+			if past.here[digest[:cluster.CertDigest]] { // a key has a second object with it, or is about to be reported as gone
+				continue
+			}
+			left = past.covers(digest, c)
+		}
+		d := keyforms.HeldCertificate(c)
+		if left {
+			d.Digest, d.Obstacle = "", leftBehind
+		}
+		held[digest] = d
+	}
+	return held, again
+}
+
+// listedElsewhere reports whether another node has reported a certificate. This may be its copy, which must be reported at once, or
+// it would be copied again.
+func listedElsewhere(held map[string]cluster.Inventory, digest string) bool {
+	for _, inv := range held {
+		if _, listed := inv.Keyless.Held[digest]; listed {
+			return true
+		}
+	}
+	return false
+}
+
+// A keyHistory is what the cluster remembers of the keys of a slot and of their certificates.
+type keyHistory struct {
+	keys   map[string]bool // fingerprints of keys that are there or were
+	former map[string]bool // certificates that were removed from a key, or whose key was removed
+	here   map[string]bool // certificates of the keys of this node
+}
+
+func historyOf(s *cluster.State, slot, me string) *keyHistory {
+	p := &keyHistory{keys: map[string]bool{}, former: map[string]bool{}, here: map[string]bool{}}
+	add := func(to map[string]bool, certs cluster.Certs) {
+		for digest := range strings.FieldsSeq(string(certs)) {
+			to[digest] = true
+		}
+	}
+	removed := func(h cluster.Held) {
+		p.keys[h.Fingerprint] = true
+		add(p.former, h.Certs)
+		add(p.former, h.CertsGone)
+	}
+	for node, inv := range s.Keys[slot] {
+		for fp, h := range inv.Keys {
+			p.keys[fp] = true
+			add(p.former, h.CertsGone)
+			if node == me {
+				add(p.here, h.Certs)
+			}
+		}
+		for _, g := range inv.Gone {
+			removed(g.Key)
+		}
+	}
+	for _, d := range s.Destroyed {
+		if d.Slot == slot {
+			removed(d.Key)
+		}
+	}
+	return p
+}
+
+// covers reports whether a certificate has belonged to a key of the slot, or certifies one.
+func (p *keyHistory) covers(digest string, c hsm.Certificate) bool {
+	if p.former[digest[:cluster.CertDigest]] {
+		return true
+	}
+	public, err := pubkey.OfCertificate(c.DER)
+	return err == nil && p.keys[keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})]
+}

@@ -1,0 +1,195 @@
+package keysync
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// A certificate that belongs to no key can be a trust anchor. It is always reported, and copied like a data object only where the
+// policy of the slot asks for it.
+
+// CertificatesPath is DataPath for certificates without a key.
+const CertificatesPath = "/node/v1/certificates/"
+
+var keylessKind = objectKind{
+	certificates: true, noun: "certificate", path: CertificatesPath, largest: keyforms.MaxKeyless,
+	atOnce: 2, // so that the digest of each fits in the audit entry
+	act:    acts.Act{Permission: cluster.MaySynchronize, Name: "certs.take"},
+	copied: func(p cluster.SyncPolicy) bool { return p.Certificates },
+	name:   func(d hsm.Data) string { return keyforms.Digest(d.Value) },
+	valid: func(d hsm.Data) bool {
+		return !identity.IsOwn(d.ObjectID) && keyforms.HeldCertificate(asCertificate(d)).Obstacle == ""
+	},
+	list: func(o hsm.Objects) (list []hsm.Data) {
+		for _, c := range o.Certificates {
+			list = append(list, hsm.Data{ObjectID: c.ID, Label: []byte(c.Label), Size: len(c.DER), Value: c.DER})
+		}
+		return list
+	},
+	listed: listedCertificate,
+	store:  storeCertificates,
+}
+
+func asCertificate(d hsm.Data) hsm.Certificate {
+	return hsm.Certificate{ID: d.ObjectID, Label: string(d.Label), DER: d.Value}
+}
+
+// listedCertificate reports whether a node has reported a certificate under these names, as one that can be copied.
+func listedCertificate(d hsm.Data, held map[string]cluster.Datum) bool {
+	known := held[keyforms.Digest(d.Value)]
+	return known.Digest != "" && known == keyforms.HeldCertificate(asCertificate(d))
+}
+
+// storeCertificates leaves out CKA_TRUSTED, which only the security officer of a token may set.
+func storeCertificates(token *hsm.Token, ctx context.Context, list []hsm.Data) error {
+	o, err := token.Objects(ctx, 0, false)
+	if err != nil {
+		return err
+	}
+	var certs []hsm.Certificate
+	for _, d := range list {
+		if slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, d.Value) }) { // not reported yet
+			continue
+		}
+		if len(d.ObjectID) > 0 && slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, d.ObjectID) }) { // too new to be reported
+			return acts.Refuse("a key on the token has the ID %x, so the certificate would count as its own", d.ObjectID)
+		}
+		certs = append(certs, asCertificate(d))
+	}
+	return token.StoreCertificates(ctx, certs)
+}
+
+// slotKeys is what certificates without a key are compared with. It is computed once for a slot, and only where needed.
+type slotKeys struct {
+	certs       map[[2]string]bool // node and digest of the certificates of keys
+	ids, labels map[string]bool
+}
+
+func keysOf(held map[string]cluster.Inventory) slotKeys {
+	k := slotKeys{certs: map[[2]string]bool{}, ids: map[string]bool{}, labels: map[string]bool{}}
+	for node, inv := range held {
+		for _, h := range inv.Keys {
+			k.ids[keyforms.Shown(h.ID)], k.labels[keyforms.Shown(h.Label)] = true, true
+			for digest := range strings.FieldsSeq(string(h.Certs)) {
+				k.certs[[2]string{node, digest}] = true
+			}
+		}
+	}
+	return k
+}
+
+// withKey reports whether a node has the certificate as one of a key.
+func (o *datum) withKey(node string) bool {
+	return o.keys().certs[[2]string{node, o.name[:cluster.CertDigest]}]
+}
+
+// certificateOn adds the rules for certificates to what the rules for all objects say of one on a node.
+func (o *datum) certificateOn(s *cluster.State, slot cluster.Slot, node string, place dataPlace) dataPlace {
+	held := s.Keys[slot.Label]
+	missing := func(format string, args ...any) dataPlace {
+		return dataPlace{presence: coverage.Missing, reason: fmt.Sprintf(format, args...)}
+	}
+	switch {
+	case place.presence == coverage.SlotDown:
+		return place
+	case place.presence == coverage.Present || o.withKey(node):
+		return dataPlace{presence: coverage.Present}
+	case held[node].Reported.IsZero():
+		return dataPlace{presence: coverage.Unknown, reason: node + " has not listed its token yet"}
+	}
+	if gone, removed := held[node].Keyless.Gone[o.name]; removed {
+		return dataPlace{presence: coverage.Removed, reason: fmt.Sprintf("it was deleted on %s at %s and is not copied back", node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
+	}
+	if o.stuck != "" {
+		return missing("%s", o.stuck)
+	}
+	for _, other := range slices.Sorted(maps.Keys(held)) {
+		if _, removed := held[other].Keyless.Gone[o.name]; removed && !o.withKey(other) {
+			return missing("it was deleted on %s, so it is no longer copied", other)
+		}
+	}
+	if !slot.Sync.Certificates {
+		return missing("the policy of the slot does not copy certificates without a key: change the policy, or add the certificate on %s", node)
+	}
+	for _, source := range place.from {
+		if why := o.clash(held, node, source); why != "" {
+			return dataPlace{presence: coverage.Differs, reason: why}
+		}
+	}
+	return place
+}
+
+// clash says why the certificate cannot be put on a node under the names that it has on source; it is empty if it can.
+func (o *datum) clash(held map[string]cluster.Inventory, node, source string) string {
+	d := held[source].Keyless.Held[o.name]
+	switch {
+	case d.ObjectID != "" && o.keys().ids[d.ObjectID]:
+		return "a key of the slot has its ID, so it would count as the certificate of that key: give it another ID on " + source
+	case d.Label != "" && o.keys().labels[d.Label]:
+		return "a key of the slot has its label, so programs would confuse the two: give it another label on " + source
+	}
+	for name, other := range held[node].Keyless.Held {
+		if _, both := held[source].Keyless.Held[name]; !both && d.Label != "" && other.Label == d.Label {
+			return node + " has another certificate with this label. Nothing is overwritten: delete the wrong one"
+		}
+	}
+	return ""
+}
+
+// A KeylessCertificate is a certificate that belongs to no key, and which nodes have it.
+type KeylessCertificate struct {
+	Slot    string                       `json:"slot"`
+	Label   string                       `json:"label"`
+	ID      string                       `json:"id"` // CKA_ID, hexadecimal
+	Subject string                       `json:"subject"`
+	SHA256  string                       `json:"sha256"`
+	Nodes   map[string]coverage.Presence `json:"nodes"`             // those that take part in the slot
+	Reasons map[string]string            `json:"reasons,omitempty"` // by node: why it is not present, and what to do
+}
+
+// Called is what people call the certificate.
+func (c KeylessCertificate) Called() string { return cmp.Or(c.Label, c.Subject, acts.Short(c.SHA256)) }
+
+// Holders lists the nodes that have the certificate, in order.
+func (c KeylessCertificate) Holders() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Nodes)), func(node string) bool { return c.Nodes[node] != coverage.Present })
+}
+
+// KeylessCertificates lists the certificates that belong to no key: those of one slot, or of all if label is empty. It is a pure
+// function of the replicated state and of which nodes answer.
+func KeylessCertificates(s *cluster.State, label string, seen func(node string) acts.Seen) []KeylessCertificate {
+	list := []KeylessCertificate{}
+	for _, name := range slices.Sorted(maps.Keys(s.Slots)) {
+		if label != "" && name != label {
+			continue
+		}
+		slot := s.Slots[name]
+		nodes := coverage.TakesPart(slot)
+		for _, o := range slotData(s, slot, keylessKind, "") {
+			c := KeylessCertificate{Slot: name, Label: o.first.Label, ID: o.first.ObjectID, Subject: o.first.Subject, SHA256: o.name, Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
+			for _, node := range nodes {
+				p := dataPlace{presence: coverage.Unknown, reason: node + " is offline"}
+				if seen(node).Answers {
+					p = o.on(s, slot, node)
+				}
+				if c.Nodes[node] = p.presence; p.reason != "" {
+					c.Reasons[node] = p.reason
+				}
+			}
+			list = append(list, c)
+		}
+	}
+	return list
+}

@@ -1,0 +1,69 @@
+package keysync
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// TestKeylessPlaces: what becomes of a certificate without a key that node1 has, on node2 and node3.
+func TestKeylessPlaces(t *testing.T) {
+	name, another := keyforms.Digest([]byte("x")), keyforms.Digest([]byte("y"))
+	change := func(node string, f func(*cluster.Inventory)) func(*cluster.State) {
+		return func(s *cluster.State) {
+			inv := s.Keys["CA"][node]
+			f(&inv)
+			s.Keys["CA"][node] = inv
+		}
+	}
+	holds := func(node, digest string) func(*cluster.State) {
+		return change(node, func(i *cluster.Inventory) {
+			i.Keyless.Held = map[string]cluster.Datum{digest: {Label: "partner", ObjectID: "1a", Digest: digest}}
+		})
+	}
+	deleted := change("node2", func(i *cluster.Inventory) {
+		i.Keyless.Gone = map[string]cluster.GoneDatum{name: {Digest: name, At: syncNow}}
+	})
+	key := func(h cluster.Held) func(*cluster.State) {
+		return change("node2", func(i *cluster.Inventory) { i.Keys = map[string]cluster.Held{"k": h} })
+	}
+	issued := key(cluster.Held{Certs: cluster.NewCerts([]string{name})})
+	for what, c := range map[string]struct {
+		is               []func(*cluster.State)
+		want, to, reason string
+	}{
+		"copied":               {nil, "missing missing", "node2 node3", "from node1"},
+		"not trusted":          {[]func(*cluster.State){func(s *cluster.State) { s.Trust["node2"] = nil }}, "missing missing", "node3", "node2 does not trust node1"},
+		"deleted on one":       {[]func(*cluster.State){deleted}, "removed missing", "", "no longer copied"},
+		"now an issuer on one": {[]func(*cluster.State){deleted, issued}, "present missing", "node3", ""},
+		"its label is taken":   {[]func(*cluster.State){holds("node2", another)}, "differs missing", "node3", "another certificate with this label"},
+		"the ID of a key":      {[]func(*cluster.State){key(cluster.Held{ID: "1a"})}, "differs differs", "", "has its ID"},
+		"the label of a key":   {[]func(*cluster.State){key(cluster.Held{Label: "partner"})}, "differs differs", "", "has its label"},
+	} {
+		s := syncState(cluster.SyncPolicy{Mode: cluster.Automatic, Certificates: true}, 0)
+		for _, f := range append(c.is, holds("node1", name)) {
+			f(s)
+		}
+		var to []string
+		for _, node := range []string{"node2", "node3"} {
+			for _, o := range slotData(s, s.Slots["CA"], keylessKind, node) {
+				if o.name == name && len(o.on(s, s.Slots["CA"], node).from) > 0 {
+					to = append(to, node)
+				}
+			}
+		}
+		var got KeylessCertificate
+		for _, one := range KeylessCertificates(s, "CA", func(string) acts.Seen { return acts.Seen{Answers: true} }) {
+			if one.SHA256 == name {
+				got = one
+			}
+		}
+		if fmt.Sprint(got.Nodes["node2"], " ", got.Nodes["node3"]) != c.want || strings.Join(to, " ") != c.to || !strings.Contains(fmt.Sprint(got.Reasons), c.reason) {
+			t.Errorf("%s: copied to %v; %+v", what, to, got)
+		}
+	}
+}

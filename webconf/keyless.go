@@ -1,0 +1,42 @@
+package webconf
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// keylessView is the part of the coverage page about certificates that belong to no key.
+type keylessView struct {
+	Rows []keylessRow
+	More int // that have no row
+}
+
+type keylessRow struct {
+	keysync.KeylessCertificate
+	Places dataRow
+}
+
+// maxKeylessRows keeps a large trust store from filling the page.
+const maxKeylessRows = 100
+
+func newKeylessView(s *situation.Situation, slot string) keylessView {
+	list := keysync.KeylessCertificates(s.State, slot, func(node string) acts.Seen { return s.Seen[node] })
+	v := keylessView{More: max(0, len(list)-maxKeylessRows)}
+	for _, c := range list[:len(list)-v.More] {
+		v.Rows = append(v.Rows, keylessRow{c, newDataRow(keysync.DataObject{Nodes: c.Nodes, Reasons: c.Reasons})})
+	}
+	return v
+}
+
+// apiKeyless lists the certificates that belong to no key.
+func apiKeyless(c *call) ([]keysync.KeylessCertificate, error) {
+	s, slot := c.m.State(), c.QueryParam("slot")
+	if _, ok := s.Slots[slot]; !ok && slot != "" {
+		return nil, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(slot))}
+	}
+	return keysync.KeylessCertificates(s, slot, c.m.Peers.Seen), nil
+}
