@@ -37,8 +37,8 @@ func (y *engine) followDue(ctx context.Context, s *cluster.State) (again time.Ti
 		var confirm []string
 		var missed []cluster.Pair
 		for node, inv := range s.Keys[label] {
-			for _, at := range inv.Bared { // followed by the clock before protocol 4
-				if at.After(now) && node == me {
+			for _, at := range inv.Bared { // from then on the certificates are deleted
+				if at.After(now) {
 					again = retry.Soonest(again, at)
 				}
 			}

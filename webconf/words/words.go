@@ -110,7 +110,7 @@ func wayMark(s coverage.WayState) Mark {
 	case coverage.WayRemoved:
 		return Mark{"warn", "none", "Removed there"}
 	case coverage.WayDeleted:
-		return Mark{"mute", "none", "Deleted there, other nodes will follow"}
+		return Mark{"mute", "none", "Deleted there, still on other nodes"}
 	case coverage.WayByHand:
 		return Mark{"mute", "package", "Copied manually"}
 	case coverage.WayByDevice:
