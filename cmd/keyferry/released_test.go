@@ -22,6 +22,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
+	"golang.org/x/sys/unix"
 )
 
 // protocol3 has files that a released program wrote. See its README.md.
@@ -37,7 +38,7 @@ type releasedFacts struct {
 
 type releasedKey struct{ Slot, Label, ID, Fingerprint string }
 
-// A releasedNode is a daemon whose clock begins when the files were written.
+// A releasedNode is a daemon that gets those files.
 type releasedNode struct {
 	*loneNode
 	releasedFacts
@@ -54,9 +55,29 @@ func serveAt(begin, conf string) error {
 	return serveAs(conf, func(c *node.Config) { c.Now = func() time.Time { return time.Now().Add(shift) } })
 }
 
-// startReleased runs a daemon on dir/data and dir/tokens.
-func startReleased(t *testing.T, dir, name string) *releasedNode {
+// releasedPeers are the ports of the nodes in the files, on 127.0.0.1. hsmtest.Ports gives them to no other test.
+var releasedPeers = []int{31443, 31444, 31445}
+
+// reservePeers binds those ports without listening, so that a daemon that looks for the old nodes reaches no other program.
+func reservePeers(t *testing.T) {
 	t.Helper()
+	for _, port := range releasedPeers {
+		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { unix.Close(fd) })
+		shared := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) // with the other tests here
+		if err := cmp.Or(shared, unix.Bind(fd, &unix.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}})); err != nil {
+			t.Fatalf("this test needs port %d of 127.0.0.1: %v", port, err)
+		}
+	}
+}
+
+// newReleased configures a daemon for dir/data and dir/tokens.
+func newReleased(t *testing.T, dir, name string) *releasedNode {
+	t.Helper()
+	reservePeers(t)
 	n := &releasedNode{soft: hsmtest.SoftHSM(t, dir)}
 	text, err := os.ReadFile(filepath.Join(protocol3, "facts.json"))
 	if err != nil {
@@ -66,8 +87,6 @@ func startReleased(t *testing.T, dir, name string) *releasedNode {
 		t.Fatal(err)
 	}
 	n.loneNode = configured(t, dir, name, n.soft, func(*config, int) {})
-	n.daemon = startDaemon(t, "serve-at", n.Time, n.conf)
-	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
 	return n
 }
 
@@ -78,7 +97,9 @@ func TestReleasedNode(t *testing.T) {
 	if out, err := exec.Command(hsmtest.Tool(t, "tar"), "-xzf", filepath.Join(protocol3, "node.tar.gz"), "--no-same-owner", "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	n := startReleased(t, dir, "node1")
+	n := newReleased(t, dir, "node1")
+	n.daemon = startDaemon(t, "serve-at", n.Time, n.conf) // while its certificates are valid
+	n.wait("the daemon answers", func() bool { _, err := n.keyferry("", "status"); return err == nil })
 	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == cluster.Active })
 	n.must(n.Code+"\n", "slots", "activate", demoCA)
 	n.must("", "keys", "create", demoCA, "--label", "new", "--no-certificate") // the token was listed after this
@@ -103,7 +124,8 @@ func TestReleasedNode(t *testing.T) {
 // The backup restores the cluster on a new machine, and all keys that could leave their token.
 func TestReleasedBackup(t *testing.T) {
 	t.Parallel()
-	n, file := startReleased(t, t.TempDir(), "node5"), filepath.Join(protocol3, "backup.tar")
+	n, file := newReleased(t, t.TempDir(), "node5"), filepath.Join(protocol3, "backup.tar")
+	n.start()
 	n.must("", "backup", "verify", file)
 	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", demoUser, "--yes")
 	n.must(n.Code+"\n", "slots", "create", demoCA, "--mode", "manual")
