@@ -143,6 +143,7 @@ func (m *Module) followCache(ctx context.Context) {
 		if pause = cachedPause; s.database != "" {
 			pause = databasePause
 		}
+		asked = asked && len(next.open) > 0
 		if !last.due(next, s, kind, asked) {
 			continue
 		}

@@ -210,7 +210,7 @@ func (m *Module) restartQuietly(ctx context.Context) error {
 		}
 	}
 	before.asked.Store(true)
-	before.conn.rw.Close() // not killed: the module gives back what it holds in the device
+	before.conn.rw.Close() // not killed, also if it is not yet known to cache: see dismiss
 	l, err := m.enter(ctx)
 	if err == nil {
 		l.leave()

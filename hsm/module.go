@@ -409,8 +409,7 @@ func (m *Module) Restart(ctx context.Context) error {
 		case up == nil && failing != nil:
 			return &Error{Code: Down, Object: "module " + m.cfg.Name, Detail: failing.Error()}
 		case up != nil && busy == 0:
-			up.asked.Store(true)
-			up.kill()
+			m.dismiss(up)
 		}
 		select {
 		case <-changed:
@@ -418,6 +417,17 @@ func (m *Module) Restart(ctx context.Context) error {
 			m.update(func() { m.draining = false })
 			return fmt.Errorf("module %s is busy: %w", m.cfg.Name, ctx.Err())
 		}
+	}
+}
+
+// dismiss ends a child that no call uses. A module that caches is finalized first: a TPM keeps the sessions of a process that was
+// killed, and has only a few.
+func (m *Module) dismiss(p *process) {
+	p.asked.Store(true)
+	if m.caching() == caches {
+		p.conn.rw.Close()
+	} else {
+		p.kill()
 	}
 }
 

@@ -44,6 +44,7 @@ func TestLaterKeyOnTPM(t *testing.T) {
 	n.must("", "init", "--name", "pki")
 	n.must(caCode+"\n", "slots", "create", "ca", "--module", "tpm", "--mode", "kept", "--serial", token.Serial)
 	n.wait("the token is listed", func() bool { return !n.slot("ca").Listed.IsZero() })
+	n.must("", "slots", "test", "ca") // waits for the self-test: a software TPM has no room for it and another program
 	since := n.slot("ca").Since
 
 	tool("--keypairgen", "--key-type", "EC:secp256r1", "--id", "01", "--label", "later")
@@ -56,7 +57,7 @@ func TestLaterKeyOnTPM(t *testing.T) {
 	})
 
 	tool("--change-pin", "--new-pin", "another code")
-	n.wait("the slot says that keys may be missing", func() bool { return strings.Contains(n.slot("ca").Unnoticed, "code") })
+	n.wait("the slot says that keys may be missing", func() bool { return strings.Contains(n.slot("ca").Unnoticed, "new code") })
 	if v := n.slot("ca"); v.State != cluster.Active || !v.Since.Equal(since) || v.Keys != 1 || !v.CodeRefused {
 		t.Errorf("%+v", v)
 	}
