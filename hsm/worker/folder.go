@@ -51,7 +51,7 @@ func folderOf(files, serial string) folder {
 // always asked, because that costs little.
 func (f *folder) check(known int) {
 	was := *f
-	if f.path == "" || known <= fewObjects || f.scan() != nil {
+	if f.path == "" || known <= fewObjects || f.scanSettled(was.objects) != nil {
 		f.forget()
 		return
 	}
@@ -84,6 +84,25 @@ func (f *folder) found(n int) {
 func (f *folder) comparing() { f.compared = f.searched }
 
 func (f *folder) forget() { *f = folder{path: f.path} }
+
+// scanSettled scans once more if a program has written to a new object meanwhile. It has usually finished by then, and a search that
+// begins too early has to be repeated.
+func (f *folder) scanSettled(was map[string]stamp) error {
+	if err := f.scan(); err != nil {
+		return err
+	}
+	now := tick()
+	settled := f.stamp.same(stampOf(unix.AT_FDCWD, f.path, now))
+	for name, s := range f.objects {
+		if _, old := was[name]; !old && settled {
+			settled = s.same(stampOf(unix.AT_FDCWD, filepath.Join(f.path, name), now))
+		}
+	}
+	if settled {
+		return nil
+	}
+	return f.scan()
+}
 
 // scan replaces the stamps.
 func (f *folder) scan() error {
