@@ -9,7 +9,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/retry"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keyforms"
-	"github.com/keyferry/keyferry/pubkey"
 )
 
 // protocolKeyless is the first protocol in which nodes report certificates that belong to no key.
@@ -129,9 +128,5 @@ func historyOf(s *cluster.State, slot, me string) *keyHistory {
 
 // covers reports whether a certificate has belonged to a key of the slot, or certifies one.
 func (p *keyHistory) covers(digest string, c hsm.Certificate) bool {
-	if p.former[digest[:cluster.CertDigest]] {
-		return true
-	}
-	public, err := pubkey.OfCertificate(c.DER)
-	return err == nil && p.keys[keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})]
+	return p.former[digest[:cluster.CertDigest]] || p.keys[keyforms.Certified(c)]
 }

@@ -60,6 +60,15 @@ func HeldCertificate(c hsm.Certificate) cluster.Datum {
 	return d
 }
 
+// Certified returns the fingerprint of the key that a certificate is for; it is empty if that cannot be read.
+func Certified(c hsm.Certificate) string {
+	public, err := pubkey.OfCertificate(c.DER)
+	if err != nil {
+		return ""
+	}
+	return Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
+}
+
 // CertificateReport is DataReport for certificates without a key.
 func CertificateReport(held map[string]cluster.Datum, inv cluster.Inventory) *cluster.ReportData {
 	c := &cluster.ReportData{Certificates: true}
