@@ -96,6 +96,7 @@ func plainPages(v *situation.Situation, text string) []page {
 		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: newProtectionView(v, nodekey.Sealing{Protector: cluster.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
 		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 2)},
 		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text}, 1)},
+		keylessPage(v, text, 2),
 		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditFilter{}, 0, coveringOf(nil))},
 		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditFilter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text)))},
 		{Name: "applications", Title: "Applications", Nav: "/applications", Data: newApplicationsView(v)},

@@ -1,15 +1,19 @@
 package main
 
 import (
+	"crypto/elliptic"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/miekg/pkcs11"
 )
 
 // policyByCommand sees at the console what a policy would move, sets it, and releases what waits.
@@ -84,8 +88,13 @@ func dataByCommand(t *testing.T, d *testDemo) {
 	}
 	foreign{d, 0}.pkcs11Tool(t, "--write-object", value, "--type", "data", "--application-label", "shop", "--label", "tax")
 	foreign{d, 0}.pkcs11Tool(t, "--write-object", value, "--type", "data", "--application-label", "shop", "--label", "password", "--private")
-	p := asJSON[keysync.SlotSync](t, d, 0, "slots", "policy", demoCA, "--sync", "automatic", "--types", "Ed25519", "--data", "on") // of which there is no key
-	if !p.Data {
+	anchor := hsmtest.NewECPair(t, elliptic.P256()).Certificate(t, "", "")[pkcs11.CKA_VALUE]
+	if err := os.WriteFile(value, []byte(anchor), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	foreign{d, 0}.pkcs11Tool(t, "--write-object", value, "--type", "cert", "--id", "a0a1a2", "--label", "partner")
+	p := asJSON[keysync.SlotSync](t, d, 0, "slots", "policy", demoCA, "--sync", "automatic", "--types", "Ed25519", "--data", "on", "--certificates", "on") // of which there is no key
+	if !p.Data || !p.Certificates {
 		t.Errorf("set: %+v", p)
 	}
 	d.settle(t, "the data object is everywhere", func() bool {
@@ -98,5 +107,10 @@ func dataByCommand(t *testing.T, d *testDemo) {
 	if out := string(foreign{d, 1}.pkcs11Tool(t, "--list-objects", "--type", "data")); strings.Contains(out, "password") {
 		t.Errorf("a private data object has travelled:\n%s", out)
 	}
-	d.must(t, 0, "", "slots", "policy", demoCA, "--sync", "manual", "--types", "all", "--data", "off")
+	d.settle(t, "the certificate without a key is everywhere", func() bool {
+		return slices.ContainsFunc(asJSON[[]keysync.KeylessCertificate](t, d, 1, "coverage", "--certificates"), func(c keysync.KeylessCertificate) bool {
+			return c.Label == "partner" && len(c.Holders()) == 3
+		})
+	})
+	d.must(t, 0, "", "slots", "policy", demoCA, "--sync", "manual", "--types", "all", "--data", "off", "--certificates", "off")
 }
