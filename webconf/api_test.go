@@ -409,10 +409,8 @@ func apiWrongInputs(t *testing.T, s *socket) {
 	}
 }
 
-// TestAPINeedsToKnowWhoAsks: over TCP nobody is known, so nothing is done.
-func TestAPINeedsToKnowWhoAsks(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
+// apiNeedsToKnowWhoAsks: over TCP nobody is known, so nothing is done.
+func apiNeedsToKnowWhoAsks(t *testing.T, a *appliance) {
 	for _, path := range []string{"/api/v1/status", "/api/v1/slots"} {
 		w := httptest.NewRecorder()
 		a.web.API().ServeHTTP(w, httptest.NewRequest(get, path, nil))

@@ -404,11 +404,8 @@ func TestInvitation(t *testing.T) {
 	b.post("/cluster/invitations/withdraw", "hash", hash[1]).wants(t, http.StatusNotFound)
 }
 
-// TestTheme is kept in the browser, whether or not somebody is logged in.
-func TestTheme(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
-	a.administrator(t)
+// themeInBrowser: the theme is kept in the browser, whether or not somebody is logged in.
+func themeInBrowser(t *testing.T, a *appliance) {
 	b := a.browser(t)
 	if r := b.post("/theme", "theme", "dark", "back", "/login?next=%2Fslots"); r.status != http.StatusSeeOther || r.location() != "/login?next=%2Fslots" {
 		t.Errorf("%d to %s", r.status, r.location())

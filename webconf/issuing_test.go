@@ -116,6 +116,7 @@ func TestKeyFromThePage(t *testing.T) {
 
 // TestImportKeyInABrowser has the page's script wrap keys, and the HSM open them.
 func TestImportKeyInABrowser(t *testing.T) {
+	t.Parallel()
 	c := newChromium(t)
 	a := newCluster(t, 1)[0]
 	a.administrator(t)

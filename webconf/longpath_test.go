@@ -6,9 +6,7 @@ import (
 )
 
 // Strangers choose the path of a request, and not how long a line of the log is.
-func TestLongPathInLog(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
+func longPathInLog(t *testing.T, a *appliance) {
 	a.browser(t).post("/" + strings.Repeat("x", 5000))
 	found := false
 	for line := range strings.Lines(a.log.String()) {

@@ -408,6 +408,7 @@ func outsidePages(text string) []page {
 
 // TestEveryPage draws every page in every state and looks at the HTML as a strict reader would.
 func TestEveryPage(t *testing.T) {
+	t.Parallel()
 	files, err := newStatic()
 	if err != nil {
 		t.Fatal(err)

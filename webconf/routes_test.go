@@ -58,12 +58,8 @@ func fill(path string) string {
 var openRoutes = []string{"GET /static/:hash/:file", "POST /theme", "GET /setup", "POST /setup", "GET /login", "POST /login",
 	"GET /login/code", "POST /login/code", "GET /login/passkey", "POST /login/passkey", "POST /login/certificate"}
 
-// TestWithoutSession asks every route without a session: nothing is done, and nothing is told.
-func TestWithoutSession(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
-	a.administrator(t)
-	a.slot(t, "TopSecretSlot", cluster.Manual)
+// withoutSession asks every route without a session: nothing is done, and nothing is told.
+func withoutSession(t *testing.T, a *appliance) {
 	before := len(a.State().Audit)
 	b := a.browser(t)
 	for _, r := range consoleRoutes() {
@@ -84,12 +80,9 @@ func TestWithoutSession(t *testing.T) {
 	}
 }
 
-// TestCrossSite asks every route that changes something as a page of another site would, with the
+// crossSite asks every route that changes something as a page of another site would, with the
 // session of somebody who is logged in.
-func TestCrossSite(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
-	a.administrator(t)
+func crossSite(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	before := len(a.State().Audit)
 	for _, r := range consoleRoutes() {
@@ -110,11 +103,8 @@ func TestCrossSite(t *testing.T) {
 	b.get("/").wants(t, http.StatusOK)
 }
 
-// TestLoggedInPages: what can be looked at can be looked at, and says what it may and what it is.
-func TestLoggedInPages(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
-	a.administrator(t)
+// loggedInPages: what can be looked at can be looked at, and says what it may and what it is.
+func loggedInPages(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	for _, r := range consoleRoutes() {
 		if r.method != get || strings.Contains(r.path, ":") || r.permission == public || r.path == "/removed" || r.path == "/coverage/events" || r.path == "/hsm/new-module" { // which a member leads away from, which does not end, and which needs a library

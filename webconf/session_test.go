@@ -211,11 +211,8 @@ func TestEndedSessionSaysSo(t *testing.T) {
 	}
 }
 
-// TestFromAnotherNode: after a link from a page of another site, the browser keeps the cookie back once.
-func TestFromAnotherNode(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
-	a.administrator(t)
+// fromAnotherNode: after a link from a page of another site, the browser keeps the cookie back once.
+func fromAnotherNode(t *testing.T, a *appliance) {
 	stranger := a.browser(t)
 	r := stranger.get("/slots", "Sec-Fetch-Site", "cross-site")
 	r.wants(t, http.StatusOK, "One moment")

@@ -18,6 +18,7 @@ import (
 // were refused, codes that do not fit, custodians who are missing, certificates at the log-in. They are drawn
 // from plain data; by turns in light and wide, and in dark and as narrow as a telephone.
 func TestStatesInABrowser(t *testing.T) {
+	t.Parallel()
 	c := newChromium(t)
 	names, pages, policies := statesToSee(t)
 	files, err := newStatic()

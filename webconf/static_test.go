@@ -13,10 +13,8 @@ import (
 	"github.com/keyferry/keyferry/assets"
 )
 
-// TestStatic: compressed where that helps, kept for ever under the right hash, and only then.
-func TestStatic(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
+// staticFiles: compressed where that helps, kept for ever under the right hash, and only then.
+func staticFiles(t *testing.T, a *appliance) {
 	b := a.browser(t)
 	s := a.web.static
 	plain := b.get(s.url("console.css"), "Accept-Encoding", "identity")
@@ -52,6 +50,7 @@ func TestStatic(t *testing.T) {
 
 // TestIcons: each icon that is named is in the sprite, and each in the sprite is named somewhere.
 func TestIcons(t *testing.T) {
+	t.Parallel()
 	sprite, err := fs.ReadFile(assets.Static(), "icons.svg")
 	if err != nil {
 		t.Fatal(err)

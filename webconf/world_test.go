@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -47,6 +49,7 @@ type appliance struct {
 	web  *Server
 	site *httptest.Server
 	log  *logBuffer
+	pace atomic.Pointer[pace]
 }
 
 // newAppliance starts a node that is not a member yet. Its console answers once it is.
@@ -58,11 +61,7 @@ func newAppliance(t testing.TB, name string, change ...func(*node.Config)) (*app
 	if err != nil {
 		t.Fatal(err)
 	}
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	peer.Close()
+	peer := fmt.Sprintf("127.0.0.1:%d", hsmtest.Ports(t, 1))
 	restart := filepath.Join(dir, "restart.d")
 	if err := os.Mkdir(restart, 0o755); err != nil {
 		t.Fatal(err)
@@ -79,9 +78,10 @@ func newAppliance(t testing.TB, name string, change ...func(*node.Config)) (*app
 	t.Cleanup(func() { os.RemoveAll(codes) })
 	log := slog.New(slog.NewTextHandler(a.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	cfg := node.Config{
-		Name: name, Dir: filepath.Join(dir, "data"), Version: "1.0-test", PeerListen: peer.Addr().String(), PeerAddress: peer.Addr().String(),
+		Name: name, Dir: filepath.Join(dir, "data"), Version: "1.0-test", PeerListen: peer, PeerAddress: peer,
 		WebURL: "https://" + console.Addr().String(), Modules: []node.ModuleConfig{{Name: "softhsm", Path: a.soft.Path, Env: a.soft.Env}},
 		RestartDir: restart, CodesDir: filepath.Join(codes, "codes"), Log: log, WeakHashes: true,
+		Heartbeat: nodetest.Heartbeat, Silence: nodetest.Silence, SelfTest: nodetest.SelfTestOnce(a.soft.Path),
 		Kubernetes: []apps.KubernetesConfig{{Name: "prod"}}, Webhooks: []apps.WebhookConfig{{Name: "deployer"}},
 	}
 	for _, f := range change {
@@ -100,6 +100,7 @@ func newAppliance(t testing.TB, name string, change ...func(*node.Config)) (*app
 	a.site.Listener = Crowd(console)
 	a.site.EnableHTTP2 = true
 	a.site.Config = a.web.HTTPServer()
+	a.site.Config.Handler = a.paced(a.site.Config.Handler)
 	a.site.TLS = a.site.Config.TLSConfig
 	a.site.StartTLS()
 	t.Cleanup(func() {
@@ -113,6 +114,7 @@ func newAppliance(t testing.TB, name string, change ...func(*node.Config)) (*app
 func newCluster(t testing.TB, count int, change ...func(*node.Config)) []*appliance {
 	t.Helper()
 	var list []*appliance
+	var members []*node.Member
 	for i := range count {
 		a, n := newAppliance(t, fmt.Sprintf("node%d", i+1), change...)
 		var err error
@@ -131,9 +133,10 @@ func newCluster(t testing.TB, count int, change ...func(*node.Config)) []*applia
 		if err != nil {
 			t.Fatal(err)
 		}
-		list = append(list, a)
+		list, members = append(list, a), append(members, a.Member)
 	}
 	for _, a := range list {
+		a.pace.Store(&pace{own: a.Member, all: members})
 		eventually(t, a.Name()+" sees all nodes", func() bool {
 			for _, n := range a.State().Nodes {
 				if n.Status != cluster.Connected || !a.Peers.Seen(n.Name).Answers {
