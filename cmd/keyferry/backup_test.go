@@ -33,6 +33,7 @@ func (p *paper) Write(b []byte) (int, error) {
 // TestBackupCommands is the whole way at the command line: a recovery code, a backup, its verification, the loss of the node, and
 // a new machine that goes on.
 func TestBackupCommands(t *testing.T) {
+	t.Parallel()
 	dir, nas := t.TempDir(), t.TempDir()
 	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config, _ int) {
 		c.Backups = []backupConfig{{Name: "nas", Directory: nas}}

@@ -24,6 +24,7 @@ import (
 // alone and with a smart card. Anyone who has the code or the key of the card can compute the share and the backup key, so the test
 // knows what to look for.
 func TestBackupKeyNotInDaemon(t *testing.T) {
+	t.Parallel()
 	needRoot(t)
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))

@@ -40,17 +40,23 @@ func caProgram(t *testing.T, d *testDemo) {
 	d.must(t, 0, "", "keys", "create", slot.Label, "--label", "openssl-ca", "--type", "ec-p384")
 	d.must(t, 0, "", "keys", "certify", slot.Label, "openssl-ca", "--name", "OpenSSL CA")
 	d.carry(t, 0, slot.Label, 1)
-	t.Chdir(t.TempDir())
+	dir := t.TempDir()
 	for file, text := range map[string]string{"ca.cnf": opensslCA, "index.txt": "", "code": slot.PIN,
 		"ca.pem": d.must(t, 1, "", "keys", "certificate", slot.Label, "openssl-ca", "--save", "pem")} {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	t.Setenv("PKCS11_MODULE_PATH", d.Nodes[1].Module)
-	second := foreign{d, 1}
-	second.run(t, "openssl", "req", "-config", "ca.cnf", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=www.example.org", "-keyout", "tls.key", "-out", "tls.csr")
-	second.run(t, "openssl", "ca", "-config", "ca.cnf", "-batch", "-engine", "pkcs11", "-keyform", "engine",
+	openssl := func(args ...string) {
+		t.Helper()
+		cmd := foreign{d, 1}.command(t, "openssl", args...)
+		cmd.Dir, cmd.Env = dir, append(cmd.Env, "PKCS11_MODULE_PATH="+d.Nodes[1].Module)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("openssl %v: %v\n%s", args, err, out)
+		}
+	}
+	openssl("req", "-config", "ca.cnf", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=www.example.org", "-keyout", "tls.key", "-out", "tls.csr")
+	openssl("ca", "-config", "ca.cnf", "-batch", "-engine", "pkcs11", "-keyform", "engine",
 		"-keyfile", "pkcs11:token="+slot.Label+";object=openssl-ca;type=private?pin-source=file:code", "-cert", "ca.pem", "-in", "tls.csr", "-out", "tls.pem")
-	second.run(t, "openssl", "verify", "-x509_strict", "-CAfile", "ca.pem", "tls.pem")
+	openssl("verify", "-x509_strict", "-CAfile", "ca.pem", "tls.pem")
 }

@@ -206,6 +206,7 @@ func openLeft(n *loneNode) {
 // TestKilledWhileChangingCodes kills the daemon with SIGKILL between every two steps of what changes a
 // code. Nobody is locked out, and each token sees one wrong code at most.
 func TestKilledWhileChangingCodes(t *testing.T) {
+	t.Parallel()
 	n := newLoneNode(t)
 	n.start()
 	n.must("", "init")

@@ -15,6 +15,7 @@ import (
 // TestDemo runs the demo once and plays everything on it that an administrator, other programs and bad
 // luck do.
 func TestDemo(t *testing.T) {
+	t.Parallel()
 	hsmtest.SoftHSMLibrary(t)
 	dir := t.TempDir()
 	base := hsmtest.Ports(t, 2*demoNodes)

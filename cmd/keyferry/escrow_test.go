@@ -82,6 +82,7 @@ func (a *approver) approve(request string) {
 // TestOperatorRecoversKey: a key in escrow is destroyed everywhere, and comes back by the command line and two approvals, although the
 // daemon is killed at each step. Before the key is handed on to the token people have to approve again; after that nobody has to.
 func TestOperatorRecoversKey(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config, int) {})
 	n.start()

@@ -46,6 +46,7 @@ func (ca certificateAuthority) token(args ...string) string {
 // TestOperatorRestoresKey: a CA key is backed up by the schedule. Then the token is wiped and replaced, and the key comes back from
 // the file and the recovery code on paper, although the daemon is killed at each step. openssl verifies what the CA signs afterwards with the public key from before.
 func TestOperatorRestoresKey(t *testing.T) {
+	t.Parallel()
 	dir, nas := t.TempDir(), t.TempDir()
 	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
 	ca := certificateAuthority{t, soft}

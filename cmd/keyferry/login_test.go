@@ -40,6 +40,7 @@ func personCard(t *testing.T, file string) tls.Certificate {
 // TestLoginCommands registers a card for somebody at the command line, logs in with it at the real console,
 // and sees and ends that.
 func TestLoginCommands(t *testing.T) {
+	t.Parallel()
 	n := newLoneNode(t)
 	n.start()
 	n.must("", "init", "--name", "test")

@@ -43,6 +43,7 @@ type webServer struct {
 // TestNginx has a real nginx serve TLS from a key in a slot. In generated mode it comes back by itself after
 // everything was killed; in manual mode it stays down, Keyferry says why, and it comes with the activation.
 func TestNginx(t *testing.T) {
+	t.Parallel()
 	if found, _ := filepath.Glob(pkcs11Engine); len(found) == 0 {
 		hsmtest.Missing(t, "OpenSSL's PKCS#11 engine (Debian package libengine-pkcs11-openssl)")
 	}

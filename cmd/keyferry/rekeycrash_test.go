@@ -17,6 +17,7 @@ import (
 // owner of its cluster. After the next start either nothing has happened, and the command can be repeated, or it goes
 // on to its end by itself.
 func TestKilledWhileReplacingKeys(t *testing.T) {
+	t.Parallel()
 	n := newLoneNode(t)
 	n.start()
 	n.must("", "init")

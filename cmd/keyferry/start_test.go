@@ -18,6 +18,7 @@ import (
 // TestFirstStartOfADaemon makes a cluster by the pages of a real daemon that belongs to none, with the code that
 // its command line prints. The listener goes over to the other certificate while the daemon runs.
 func TestFirstStartOfADaemon(t *testing.T) {
+	t.Parallel()
 	n := newLoneNode(t)
 	n.start()
 	shown := func() string {
