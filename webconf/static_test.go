@@ -67,13 +67,13 @@ func TestIcons(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	used := map[string]bool{}
+	used, icon := map[string]bool{}, regexp.MustCompile(`icons\.svg#([^"]*)"`)
 	for _, p := range everyPage() {
 		html, err := views.draw(p.page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range regexp.MustCompile(`icons\.svg#([^"]*)"`).FindAllSubmatch(html, -1) {
+		for _, m := range icon.FindAllSubmatch(html, -1) {
 			used[string(m[1])] = true
 		}
 	}

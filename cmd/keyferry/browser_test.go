@@ -15,6 +15,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/browsertest"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -40,7 +41,7 @@ func openBrowser(t testing.TB, caFile string) *tab {
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(hsmtest.Tool(t, "chromium")), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(filepath.Join(home, "profile")),
-		chromedp.Env("HOME="+home), chromedp.WindowSize(1280, 900),
+		chromedp.Env("HOME="+home), chromedp.WindowSize(1280, 900), chromedp.ModifyCmdFunc(browsertest.KeepPriority),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true))
 	alloc, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)

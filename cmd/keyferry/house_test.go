@@ -62,6 +62,7 @@ var house = map[string][]string{
 	"internal/entries":         {"cluster", "hsm", "internal/reconcile", "pubkey"},
 	"internal/reconcile":       {},
 	"internal/reconcile/model": {"internal/reconcile"},
+	"internal/browsertest":     {},
 	"internal/seed":            {},
 	"internal/testreport":      {},
 	"node/store":               {},
