@@ -335,7 +335,7 @@ func apiAppsTest(t *testing.T, s *socket) {
 	}
 	var list []cluster.App
 	s.ask(get, "/applications", nil, http.StatusOK, &list)
-	if len(list) != 1 || len(list[0].Runs) != 1 {
+	if len(list) != 1 || !strings.Contains(list[0].Runs["node1"].Detail, "not installed") { // node2 may have restarted it after a late import
 		t.Errorf("applications: %+v", list)
 	}
 	s.ask(remove, "/applications/ejbca", nil, http.StatusNoContent, nil)

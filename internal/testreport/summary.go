@@ -17,7 +17,7 @@ func summarize(out io.Writer, results []result) {
 	by := map[string][]result{}
 	var timed []result
 	for _, r := range results {
-		if r.Test == "" && (r.action != fail || slices.ContainsFunc(by[fail], func(f result) bool { return f.Package == r.Package })) {
+		if r.Test == "" && (r.action != fail || hasFailedTest(results, r.Package)) {
 			continue
 		}
 		by[r.action] = append(by[r.action], r)
@@ -30,6 +30,10 @@ func summarize(out io.Writer, results []result) {
 	list(out, "Skipped", by[skip], func(r result) string { return fmt.Sprintf("%s: %s", r.id, reason(r.output)) })
 	list(out, "Failed", by[fail], func(r result) string { return r.id.String() })
 	fmt.Fprintf(out, "\n%d passed, %d failed, %d skipped\n", len(by[pass]), len(by[fail]), len(by[skip]))
+}
+
+func hasFailedTest(results []result, pkg string) bool {
+	return slices.ContainsFunc(results, func(r result) bool { return r.Package == pkg && r.Test != "" && r.action == fail })
 }
 
 func list(out io.Writer, title string, results []result, line func(result) string) {
