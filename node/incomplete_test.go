@@ -87,6 +87,17 @@ func TestPresentMeansUsable(t *testing.T) {
 	pair := func(id string) (private, public hsmtest.Object) {
 		return hsmtest.NewECPair(t, elliptic.P256()).Halves(id, id)
 	}
+	p.scene("a public key object with an ID of its own", func() {
+		private, public := pair("halves")
+		p.others[0].Create(private.With(pkcs11.CKA_SENSITIVE, true))
+		p.others[0].Create(public.With(pkcs11.CKA_ID, "other half"))
+		p.awaitLike(1, 0)
+		p.others[1].Relabel([]byte("other half"), "public half")
+		p.others[0].SetID([]byte("halves"), []byte("private half"))
+		p.awaitTokens(func(int) []string {
+			return []string{objectLine(public[pkcs11.CKA_CLASS], "other half", "public half", ""), objectLine(private[pkcs11.CKA_CLASS], "private half", "halves", "")}
+		})
+	})
 	p.scene("copies with different names from the start are not renamed", func() {
 		p.synchronize(cluster.ByHand)
 		private, _ := pair("twice")

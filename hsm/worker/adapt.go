@@ -86,7 +86,10 @@ func withNames(like hsm.Incoming, id []byte, label string) hsm.Incoming {
 			like.Certificates[i].ID = id
 		}
 	}
-	like.ID, like.PublicStored.ID, like.Label = id, id, label
+	if bytes.Equal(like.PublicStored.ID, like.ID) {
+		like.PublicStored.ID = id
+	}
+	like.ID, like.Label = id, label
 	return like
 }
 
@@ -98,7 +101,7 @@ func (w *worker) adaptNames(s pkcs11.SessionHandle, view tokenView, h pkcs11.Obj
 		}
 	}
 	if a.Like.PublicObject {
-		if err := w.adaptPublic(s, view, own, a.Like); err != nil {
+		if err := w.adaptPublic(s, view, own, a); err != nil {
 			return err
 		}
 	}
@@ -176,9 +179,14 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []
 	return err
 }
 
-func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, like hsm.Incoming) error {
-	p := like.PublicStored
-	moved := view.companions(like.Key) // by a change that was interrupted
+func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, a hsm.Adaptation) error {
+	p := a.Like.PublicStored
+	listed := a.Key
+	listed.ID = listed.PublicStored.ID
+	moved := view.companions(a.Like.Key) // by a change that was interrupted
+	if a.Key.PublicObject {
+		own = slices.Concat(own, view.companions(listed))
+	}
 	for _, h := range slices.Concat(own, moved) {
 		o := view[h]
 		if o.class != pkcs11.CKO_PUBLIC_KEY {
@@ -190,11 +198,11 @@ func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs1
 		}
 		return w.setNames(s, view, h, p.ID, p.Label, more...)
 	}
-	a, err := w.publicObject(like.Key)
+	template, err := w.publicObject(a.Like.Key)
 	if err != nil {
 		return err
 	}
-	_, err = w.put(s, a)
+	_, err = w.put(s, template)
 	return err
 }
 

@@ -188,12 +188,39 @@ func (w *worker) assemble(objects map[pkcs11.ObjectHandle]object) hsm.Objects {
 		}
 	}
 	reply.Keys = make([]hsm.Key, len(keys))
+	var apart map[string][]object
 	for i, h := range keys {
-		with := together(objects[h])
-		reply.Keys[i] = w.key(h, objects[h], public[with], certs[with])
+		o := objects[h]
+		with := together(o)
+		own := public[with]
+		if len(own) == 0 && len(o.public) > 0 {
+			if apart == nil {
+				apart = tokenView(objects).apart()
+			}
+			own = apart[string(o.public)]
+		}
+		reply.Keys[i] = w.key(h, o, own, certs[with])
 	}
 	countTwins(reply.Keys)
 	return reply
+}
+
+// apart returns, by public key, the public key objects with an ID that no key has. Some programs give each half of a pair its own ID.
+func (v tokenView) apart() map[string][]object {
+	taken, list := map[string]bool{}, map[string][]object{}
+	for _, o := range v {
+		if o.isKey() {
+			taken[string(o.values[pkcs11.CKA_ID])] = true
+		}
+	}
+	for _, o := range v {
+		if id := o.values[pkcs11.CKA_ID]; o.class == pkcs11.CKO_PUBLIC_KEY && !o.loose && (len(id) == 0 || !taken[string(id)]) {
+			if first := list[string(o.public)]; len(first) == 0 || bytes.Compare(id, first[0].values[pkcs11.CKA_ID]) < 0 {
+				list[string(o.public)] = []object{o}
+			}
+		}
+	}
+	return list
 }
 
 // together is equal for a private key and what belongs to it: both have one CKA_ID and one public key.

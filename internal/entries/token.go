@@ -21,7 +21,11 @@ func Of(k hsm.Key, certs []hsm.Certificate) reconcile.Entry {
 		return e
 	}
 	if k.PublicObject {
-		label := name(fmt.Appendf(nil, "public %x %x", k.PublicStored.Label, k.PublicStored.Subject))
+		names := fmt.Appendf(nil, "public %x %x", k.PublicStored.Label, k.PublicStored.Subject)
+		if !bytes.Equal(k.PublicStored.ID, k.ID) {
+			names = fmt.Appendf(names, " %x", k.PublicStored.ID)
+		}
+		label := name(names)
 		e.Put(reconcile.Object{Digest: reconcile.Public, Label: label, Origin: label})
 	}
 	for _, c := range certs {
@@ -81,7 +85,9 @@ func Adaptation(have, in hsm.Incoming, from, to reconcile.Entry) hsm.Adaptation 
 		was, is := from.Object(digest), to.Object(digest)
 		return is.Held() && (!was.Held() || was.Label.Digest != is.Label.Digest)
 	}
-	a.Like.PublicObject, a.Like.PublicStored.ID = written(reconcile.Public), a.Like.ID
+	if a.Like.PublicObject = written(reconcile.Public); bytes.Equal(in.PublicStored.ID, in.ID) {
+		a.Like.PublicStored.ID = a.Like.ID
+	}
 	for _, c := range in.Certificates { // the chain first, so that no program finds a certificate without it
 		if digest := Digest(c.DER); to.HasIssuer(digest) && !from.HasIssuer(digest) {
 			if bytes.Equal(c.ID, in.ID) {

@@ -25,7 +25,7 @@ func (k KeyCoverage) Incomplete() bool {
 
 // DeletedWords says which objects of the key were deleted on a node.
 func (k KeyCoverage) DeletedWords(node string) string {
-	return fmt.Sprintf("somebody has deleted %s on %s; other nodes keep what was deleted, and do not copy it back", ListOf(k.Deleted[node]), node)
+	return fmt.Sprintf("on %s, somebody has deleted %s, or left it under another ID; other nodes keep theirs, and it is not copied back", node, ListOf(k.Deleted[node]))
 }
 
 // faults are the differences of one copy that keep it from being present.
@@ -115,6 +115,8 @@ func differenceWords(d reconcile.Difference, mine cluster.Held) string {
 		return objectWords(d) + " is missing"
 	case d.Kind == reconcile.Obsolete:
 		return objectWords(d) + " is outdated"
+	case d.Part == reconcile.PartPublic:
+		return objectWords(d) + " has another label, ID or subject"
 	}
 	return objectWords(d) + " has another label"
 }
@@ -136,6 +138,9 @@ func (c *comparison) incomplete(k *KeyCoverage, node string, f faults) (Presence
 		next = "The HSMs copy keys themselves: check their replication"
 	case !c.slot.Sync.ByItself():
 		next = "Create a certificate package on a node with the current names and certificates, and import it there"
+		if i := slices.IndexFunc(k.Holders, func(from string) bool { return c.reports.Helps(from, node, k.Key.Fingerprint) }); i >= 0 {
+			next = fmt.Sprintf("Create a certificate package on %s, and import it on %s", k.Holders[i], node)
+		}
 	}
 	return p, strings.TrimSuffix(fmt.Sprintf("%s has the key, but %s. %s", node, ListOf(f.words), next), ". ")
 }

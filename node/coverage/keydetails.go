@@ -95,7 +95,7 @@ func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 	}
 	d.Subject, d.Issuer, d.Serial = acts.Line(x.Subject.String()), acts.Line(x.Issuer.String()), x.SerialNumber.Text(16)
 	d.From, d.Until = x.NotBefore.UTC(), x.NotAfter.UTC()
-	d.Foreign = len(key.Public) > 0 && !bytes.Equal(x.RawSubjectPublicKeyInfo, key.Public)
+	d.Foreign = len(key.Public) > 0 && bytes.Equal(c.ID, key.ID) && !bytes.Equal(x.RawSubjectPublicKeyInfo, key.Public)
 	return d
 }
 

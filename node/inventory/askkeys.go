@@ -92,6 +92,11 @@ func (k *Keys) onToken(ctx context.Context, slot, print string) (hsm.Key, []hsm.
 			certs = append(certs, c)
 		}
 	}
+	for _, c := range keyforms.NewShelf(o, k.h.State().Protocol()).Of(o.Keys[i]) {
+		if !bytes.Equal(c.ID, o.Keys[i].ID) { // an issuer
+			certs = append(certs, c)
+		}
+	}
 	return o.Keys[i], certs, nil
 }
 

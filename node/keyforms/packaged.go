@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/reconcile"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -70,8 +71,11 @@ func sortedNames(u hsm.Usage) []string {
 }
 
 // Known is a key as programs of a protocol know it: an earlier one has no word for CKA_VERIFY_RECOVER of public keys, which
-// most of them have, and would refuse the key for it.
+// most of them have, and would refuse the key for it. Nor does it list a public key object with an ID of its own.
 func Known(k hsm.Key, protocol int) hsm.Key {
+	if id := k.PublicStored.ID; k.PublicObject && !bytes.Equal(id, k.ID) && (protocol < reconcile.Protocol || identity.IsOwn(id) || len(id) > hsm.MaxName) {
+		k.PublicObject, k.PublicUsage, k.PublicStored = false, 0, hsm.Stored{}
+	}
 	if protocol < protocolPackages {
 		k.PublicUsage &^= hsm.UseVerifyRecover
 		if k.Type == syncpkg.TypeEd25519 {

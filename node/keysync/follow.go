@@ -84,6 +84,7 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 		u := update{fp: fp, offered: entries.Of(in.Key, in.Certificates)}
 		u.goal = reports.Goal(r.y.h.Name(), fp, reconcile.Copy{Entry: mine}, r.source(reports, fp, mine, u.offered))
 		if u.to = u.goal.Follow(mine, u.offered); !u.to.Same(mine) {
+			have[fp] = keyforms.Known(have[fp], reconcile.Protocol)
 			u.Adaptation = entries.Adaptation(hsm.Incoming{Key: have[fp], Certificates: shelf.Of(have[fp])}, in, mine, u.to)
 			u.Beside = besideID(edit.Objects, u.Key.ID)
 			list = append(list, u)
