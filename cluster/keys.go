@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -65,7 +66,8 @@ type Held struct {
 
 	Use string `json:"use,omitempty" since:"3"` // UseCA or UseOCSP, by its certificate or as its creator has said; empty: another one
 
-	Entry reconcile.Encoded `json:"entry,omitzero" since:"4"` // its names and objects, each with a version; see entries.go
+	Entry reconcile.Encoded `json:"entry,omitzero" since:"4"`  // its names and objects, each with a version; see entries.go
+	Extra int               `json:"extra,omitempty" since:"4"` // further objects of the same key on the token, under other names; they are not copied
 }
 
 // Classes of keys.
@@ -79,7 +81,8 @@ func (h *Held) validate() error {
 		checkLine("key type", h.Type, maxKeyType), checkID("key id", h.ID, maxKeyID), checkBlob("key label", h.Label, maxKeyLabel), checkBlob("obstacle", h.Obstacle, maxText),
 		checkRange("number of certificates", h.Certificates, 0, maxBeside), h.checkCerts(),
 		checkText("attributes", h.Traits, maxTraits), checkMatch("digest of what is stored", h.Stored, hexPattern, "hexadecimal digits in lower case are needed"),
-		checkBlob("digest of what is stored", h.Stored, maxStored), checkOneOf("use of a key", h.Use, "", UseCA, UseOCSP), h.Entry.Validate()); err != nil {
+		checkBlob("digest of what is stored", h.Stored, maxStored), checkOneOf("use of a key", h.Use, "", UseCA, UseOCSP), h.Entry.Validate(),
+		checkRange("number of further objects", h.Extra, 0, math.MaxInt32)); err != nil {
 		return errorf(Invalid, "key %q: %v", clip(h.Fingerprint), err)
 	}
 	return nil

@@ -128,7 +128,7 @@ func (p *programs) quiet() bool {
 	for _, m := range p.members {
 		s := m.State()
 		for _, pkg := range s.Packages {
-			if len(pkg.Receipts)+len(pkg.Refusals) < len(pkg.Receivers) {
+			if pkg.Auto && len(pkg.Receipts)+len(pkg.Refusals) < len(pkg.Receivers) {
 				return false
 			}
 		}
@@ -198,11 +198,21 @@ func (p *programs) carry(from, to int, build func(context.Context, cluster.Actor
 	p.catchUp(from)
 	s, err := a.Sync.Get(built.Result)
 	must(err)
-	_, err = b.Sync.Stage(t.Context(), console, bytes.NewReader(bytesOf(t, a, s)))
-	must(err)
-	job, err = b.Sync.Import(t.Context(), console, s.SHA256)
-	_, err = finish(t, b, job, err)
-	must(err)
+	p.bring(to, bytesOf(t, a, s))
+}
+
+// bring imports the file of a package on a node.
+func (p *programs) bring(to int, file []byte) {
+	p.t.Helper()
+	m := p.members[to]
+	s, err := m.Sync.Stage(p.t.Context(), console, bytes.NewReader(file))
+	if err == nil {
+		job, refused := m.Sync.Import(p.t.Context(), console, s.SHA256)
+		_, err = finish(p.t, m, job, refused)
+	}
+	if err != nil {
+		p.t.Fatal(err)
+	}
 }
 
 // awaitLike waits until the token of a node holds the same as that of another, and the cluster knows it.

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"crypto/ecdsa"
 	"crypto/elliptic"
+	"crypto/x509"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -108,6 +110,62 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.says("twice", coverage.Incomplete, "different names from the start")
 		p.others[1].Relabel([]byte("twice"), "twice")
 		p.says("twice", coverage.Present, "")
+	})
+	p.scene("an old key package undoes nothing", func() {
+		p.synchronize(cluster.ByHand)
+		e := p.newEntry("packaged")
+		old, _ := made(t, p.members[0], "demo")
+		p.relabel(0, e, "later")
+		p.synchronize(cluster.Automatic)
+		p.expect(e)
+		p.synchronize(cluster.ByHand)
+		p.removeCertificates(0, e)
+		p.addCertificate(0, e)
+		p.report(0)
+		p.bring(1, old)
+		p.synchronize(cluster.Automatic)
+		p.expect(e)
+	})
+	p.scene("a renewed CA certificate does not return as the issuer of a new key", func() {
+		ca := hsmtest.NewECPair(t, elliptic.P256())
+		private, _ := ca.Halves("ca", "ca")
+		first, second := ca.Certificate(t, "ca", "ca"), ca.Certificate(t, "ca", "ca")
+		p.others[0].Create(private.With(pkcs11.CKA_SENSITIVE, true))
+		p.others[0].Create(first)
+		p.awaitLike(1, 0)
+		p.synchronize(cluster.ByHand)
+		p.others[1].Remove(hsmtest.Object{pkcs11.CKA_VALUE: first[pkcs11.CKA_VALUE]})
+		p.others[1].Create(second)
+		p.report(1)
+		issuer, key := p.ca, p.key
+		p.ca, _ = x509.ParseCertificate([]byte(first[pkcs11.CKA_VALUE]))
+		p.key = ca.Private.(*ecdsa.PrivateKey)
+		p.newEntry("leaf")
+		p.ca, p.key = issuer, key
+		p.carry(0, 1, p.members[0].Sync.Build)
+		p.synchronize(cluster.Automatic)
+		p.awaitTokens(func(int) []string { return p.lines(1) })
+		if len(p.lines(1)) != 5 || !slices.Contains(p.lines(1), objectLine(second[pkcs11.CKA_CLASS], "ca", "ca", second[pkcs11.CKA_VALUE])) {
+			t.Errorf("the nodes have %q", p.lines(1))
+		}
+	})
+	p.scene("a key under two names, and a name that another key has", func() {
+		private, _ := pair("one")
+		p.others[0].Create(private)
+		p.says("one", coverage.Present, "")
+		p.others[0].Create(private.With(pkcs11.CKA_ID, "two"))
+		p.says("one", coverage.Incomplete, "node1 has it under 2 names")
+		p.others[0].Delete([]byte("two"))
+		local, _ := pair("taken")
+		p.others[1].Create(local.With(pkcs11.CKA_EXTRACTABLE, false))
+		p.report(1)
+		p.others[0].Relabel([]byte("one"), "taken")
+		p.report(0)
+		if k := p.members[0].Keys.Coverage(); !slices.ContainsFunc(k, func(k coverage.KeyCoverage) bool {
+			return k.Nodes["node2"] == coverage.Incomplete && strings.Contains(k.Reasons["node2"], "another key with the same label")
+		}) {
+			t.Errorf("no conflict in %+v", k)
+		}
 	})
 	p.scene("a repeated failure has its cause", func() {
 		p.synchronize(cluster.ByHand)

@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -20,13 +21,17 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 		like[one.Key.Ref] = one
 		keys.Keys = append(keys.Keys, one.Key)
 	}
+	var before tokenView // keys share IDs and issuers, so one adaptation can add to what the next one expects
 	return w.changing(keys, func(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, k hsm.Key) hsm.Changed {
+		if before == nil {
+			before = maps.Clone(view)
+		}
 		var done hsm.Changed
 		there, err := w.still(s, view, h, k)
 		if err == nil && !there {
 			err = &hsm.Error{Code: hsm.NoKey}
 		}
-		if err == nil && (!view.certified(k.ID, like[k.Ref].Beside) || label(view[h]) != k.Label) {
+		if err == nil && (!before.certified(k.ID, like[k.Ref].Beside) || label(view[h]) != k.Label) {
 			err = another()
 		}
 		if err == nil {

@@ -3,6 +3,7 @@ package entries
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -19,20 +20,22 @@ type Slot struct {
 	shared   map[string]reconcile.Goal // by fingerprint
 	compared map[pairing][]reconcile.Difference
 	helps    map[pairing]bool
-	trusts   map[string]bool // by node: whether it trusts all that participate
+	removed  map[string]map[string]bool // by node: see Removed
+	trusts   map[string]bool            // by node: whether it trusts all that participate
 }
 
 // A pairing is a question about a key whose answer is the same for all nodes with these entries.
 type pairing struct {
 	fp            string
 	mine, offered reconcile.Encoded
+	barred        string
 }
 
 // In returns the reports on a slot. The policy of slot says which nodes participate.
 func In(s *cluster.State, slot cluster.Slot, now time.Time) *Slot {
 	return &Slot{state: s, slot: slot, held: s.Keys[slot.Label], now: now,
 		decoded: map[reconcile.Encoded]reconcile.Entry{}, shared: map[string]reconcile.Goal{}, trusts: map[string]bool{},
-		compared: map[pairing][]reconcile.Difference{}, helps: map[pairing]bool{}}
+		compared: map[pairing][]reconcile.Difference{}, helps: map[pairing]bool{}, removed: map[string]map[string]bool{}}
 }
 
 // Copy returns the copy of a key on a node, and whether the node has reported an entry for it. The caller must not change it.
@@ -52,10 +55,11 @@ func (s *Slot) Copy(node, fp string) (reconcile.Copy, bool) {
 
 // Differences compares the copy on a node with the goal of all participants, trusted or not.
 func (s *Slot) Differences(node, fp string) []reconcile.Difference {
-	asked := pairing{fp: fp, mine: s.held[node].Keys[fp].Entry}
+	barred := s.barred(node, fp, s.all(fp))
+	asked := pairing{fp: fp, mine: s.held[node].Keys[fp].Entry, barred: strings.Join(barred, " ")}
 	list, known := s.compared[asked]
 	if mine, listed := s.Copy(node, fp); listed && !known && s.all(fp).ID.Digest != "" { // else no participant has the key
-		list = s.all(fp).Compare(mine.Entry)
+		list = s.all(fp).Without(barred).Compare(mine.Entry)
 		s.compared[asked] = list
 	}
 	return list
@@ -73,16 +77,58 @@ func (s *Slot) all(fp string) reconcile.Goal {
 
 // Goal returns what a node follows: its own copy, those of the participants that it trusts, and some more.
 func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
+	var g reconcile.Goal
 	if len(more) == 0 && s.slot.Takes(node) && s.trustsAll(node) {
-		return s.all(fp)
+		g = s.all(fp)
+	} else {
+		followed := s.copies(fp, func(other string) bool { return other == node || s.slot.Takes(other) && s.state.Trusts(node, other) })
+		g = reconcile.Merge(append(followed, more...)...)
 	}
-	followed := s.copies(fp, func(other string) bool { return other == node || s.slot.Takes(other) && s.state.Trusts(node, other) })
-	return reconcile.Merge(append(followed, more...)...)
+	return g.Without(s.barred(node, fp, g))
+}
+
+// barred returns the issuers of a goal that a node does not take, because they belong to another of its keys: one from which they
+// were removed, or one with the same ID.
+func (s *Slot) barred(node, fp string, g reconcile.Goal) (digests []string) {
+	mine, _ := s.Copy(node, fp)
+	for _, i := range g.Issuers {
+		if !mine.HasIssuer(i.Digest) && (s.Removed(node, i.Digest) || i.Beside && s.owned(node, s.held[node].Keys[fp].ID, i.Digest)) {
+			digests = append(digests, i.Digest)
+		}
+	}
+	return digests
+}
+
+// Removed reports whether a certificate was removed from some key on a node. If it came back as the issuer of another key, it would
+// count as added again.
+func (s *Slot) Removed(node, digest string) bool {
+	if s.removed[node] == nil {
+		s.removed[node] = map[string]bool{}
+		for _, h := range s.held[node].Keys {
+			for _, d := range h.Entry.Removed() {
+				s.removed[node][d] = true
+			}
+		}
+	}
+	return s.removed[node][digest]
+}
+
+// owned reports whether a certificate is the own one of some key with an ID.
+func (s *Slot) owned(node, id, digest string) bool {
+	for fp, h := range s.held[node].Keys {
+		if h.ID != id {
+			continue
+		}
+		if c, _ := s.Copy(node, fp); c.Object(digest).Held() {
+			return true
+		}
+	}
+	return false
 }
 
 // Helps reports whether a package from one node would change the copy on another.
 func (s *Slot) Helps(from, to, fp string) bool {
-	asked := pairing{fp, s.held[to].Keys[fp].Entry, s.held[from].Keys[fp].Entry}
+	asked := pairing{fp, s.held[to].Keys[fp].Entry, s.held[from].Keys[fp].Entry, strings.Join(s.barred(to, fp, s.all(fp)), " ")}
 	if asked.mine.IsZero() || asked.offered.IsZero() || from == to {
 		return false
 	}

@@ -21,22 +21,23 @@ func Of(k hsm.Key, certs []hsm.Certificate) reconcile.Entry {
 		return e
 	}
 	if k.PublicObject {
-		names := fmt.Appendf(nil, "public %x %x", k.PublicStored.Label, k.PublicStored.Subject)
+		text := fmt.Appendf(nil, "public %x %x", k.PublicStored.Label, k.PublicStored.Subject)
 		if !bytes.Equal(k.PublicStored.ID, k.ID) {
-			names = fmt.Appendf(names, " %x", k.PublicStored.ID)
+			text = fmt.Appendf(text, " %x", k.PublicStored.ID)
 		}
-		label := name(names)
+		label := name(text)
 		e.Put(reconcile.Object{Digest: reconcile.Public, Label: label, Origin: label})
 	}
 	for _, c := range certs {
-		digest, label := Digest(c.DER), name([]byte(c.Label))
+		digest, label := Digest(c.DER), Label(c.Label)
+		subject, by := names(c.DER)
 		switch twin := e.Object(digest); {
 		case !own(k, c):
 			if !e.HasIssuer(digest) {
-				e.Issuers = append(e.Issuers, reconcile.Issuer{Digest: digest, Subject: subject(c.DER)})
+				e.Issuers = append(e.Issuers, reconcile.Issuer{Digest: digest, Subject: subject, By: by, Beside: bytes.Equal(c.ID, k.ID)})
 			}
 		case !twin.Held() || label.Digest < twin.Label.Digest: // the order of objects is not the same on all tokens
-			e.Put(reconcile.Object{Digest: digest, Label: label, Origin: label})
+			e.Put(reconcile.Object{Digest: digest, By: by, Label: label, Origin: label})
 		}
 	}
 	return e
@@ -57,17 +58,24 @@ func Digest(der []byte) string {
 	return hex.EncodeToString(sum[:cluster.CertDigest/2])
 }
 
+// Label returns the name by which entries know the label of a certificate.
+func Label(text string) reconcile.Name { return name([]byte(text)) }
+
 func name(b []byte) reconcile.Name {
 	sum := sha256.Sum256(b)
 	return reconcile.Name{Digest: hex.EncodeToString(sum[:8])}
 }
 
-func subject(der []byte) string {
+// names returns the digests of the subject of a certificate and, unless it is self-signed, of its issuer.
+func names(der []byte) (subject, by string) {
 	n, err := pubkey.CertificateNames(der)
-	if err != nil {
-		return ""
+	switch {
+	case err != nil:
+		return "", ""
+	case bytes.Equal(n.Subject, n.Issuer):
+		return name(n.Subject).Digest, ""
 	}
-	return name(n.Subject).Digest
+	return name(n.Subject).Digest, name(n.Issuer).Digest
 }
 
 // Adaptation returns the writes that turn a key from one entry into another. have is the key on the token with its certificates,
@@ -99,7 +107,7 @@ func Adaptation(have, in hsm.Incoming, from, to reconcile.Entry) hsm.Adaptation 
 	all := slices.Concat(have.Certificates, in.Certificates)
 	for _, o := range to.Objects {
 		value := slices.IndexFunc(all, func(c hsm.Certificate) bool { return Digest(c.DER) == o.Digest })
-		label := slices.IndexFunc(all, func(c hsm.Certificate) bool { return name([]byte(c.Label)).Digest == o.Label.Digest })
+		label := slices.IndexFunc(all, func(c hsm.Certificate) bool { return Label(c.Label).Digest == o.Label.Digest })
 		if written(o.Digest) && value >= 0 && label >= 0 {
 			a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: a.Like.ID, Label: all[label].Label, DER: all[value].DER})
 		}

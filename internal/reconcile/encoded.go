@@ -6,9 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 )
 
-// Limits of an entry. They keep it below 10 KiB.
+// Limits of an entry. They keep it below 16 KiB.
 const (
 	MaxCertificates = 16 // on the token, own ones and issuers together, as in a package
 	maxRemoved      = 16 // removed objects that are remembered, and as many dropped issuers
@@ -41,6 +42,19 @@ func (c Encoded) Decode() (e Entry) {
 
 // IsZero reports whether there is no entry.
 func (c Encoded) IsZero() bool { return c.text == "" }
+
+// Removed returns the digests of the objects that were removed. It is quick if there are none.
+func (c Encoded) Removed() (digests []string) {
+	if !strings.Contains(c.text, `"removed":`) {
+		return nil
+	}
+	for _, o := range c.Decode().Objects {
+		if !o.Held() {
+			digests = append(digests, o.Digest)
+		}
+	}
+	return digests
+}
 
 // Stamp gives the pending changes their version, and reports whether there were any.
 func (c Encoded) Stamp(now Version) (stamped Encoded, changed bool) {
@@ -77,10 +91,10 @@ func (c Encoded) Validate() error {
 		if o.Digest == "" || i > 0 && o.Digest <= e.Objects[i-1].Digest {
 			return errors.New("the objects of its entry are not in order")
 		}
-		digests = append(digests, o.Digest, o.Label.Digest, o.Origin.Digest)
+		digests = append(digests, o.Digest, o.By, o.Label.Digest, o.Origin.Digest)
 	}
 	for _, i := range append(e.Issuers, e.Dropped...) {
-		digests = append(digests, i.Digest, i.Subject)
+		digests = append(digests, i.Digest, i.Subject, i.By)
 	}
 	for _, d := range digests {
 		if len(d) > maxDigest {

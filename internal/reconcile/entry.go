@@ -37,6 +37,7 @@ const Public = "public"
 // An Object is the public key object of a key, or one of its own certificates.
 type Object struct {
 	Digest string `json:"digest"`
+	By     string `json:"by,omitempty"` // digest of the name of its issuer; empty if it is self-signed
 	Label  Name   `json:"label,omitzero"`
 	// Origin is what Label was at first. Certificates that were given the same label share it, and are renamed together.
 	Origin   Name    `json:"origin,omitzero"`
@@ -54,6 +55,8 @@ func (o Object) certificate() bool { return o.Digest != Public }
 type Issuer struct {
 	Digest  string `json:"digest"`
 	Subject string `json:"subject,omitempty"` // digest; a renewed issuer has the same
+	By      string `json:"by,omitempty"`      // as for an Object
+	Beside  bool   `json:"beside,omitempty"`  // it has the ID of the key, and goes with it whatever it has issued
 }
 
 // An Entry is what programs find a key by on one token, with the version of each part.
@@ -115,9 +118,15 @@ func (e Entry) certificates() []Object {
 	return slices.DeleteFunc(slices.Clone(e.Objects), func(o Object) bool { return !o.Held() || !o.certificate() })
 }
 
-// Keeps reports whether e has all own certificates that other has.
-func (e Entry) Keeps(other Entry) bool {
-	return !slices.ContainsFunc(other.Objects, func(o Object) bool { return o.Held() && o.certificate() && !e.Object(o.Digest).Held() })
+// Certified reports whether the key has a certificate of its own on the token.
+func (e Entry) Certified() bool {
+	return slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.certificate() })
+}
+
+// needs reports whether an issuer would be part of the chain of the key, if it were on the token.
+func (e Entry) needs(i Issuer) bool {
+	return i.Beside || i.Subject != "" && (slices.ContainsFunc(e.Objects, func(o Object) bool { return o.Held() && o.By == i.Subject }) ||
+		slices.ContainsFunc(e.Issuers, func(lower Issuer) bool { return lower.By == i.Subject }))
 }
 
 // Same reports whether two entries describe the same objects under the same names, whatever their versions.

@@ -18,7 +18,7 @@ func (g Goal) Follow(mine, offered Entry) Entry {
 			if !brought.Held() || deleted(o, want) {
 				continue
 			}
-			o = Object{Digest: want.Digest, Label: g.unchanged(brought), Origin: want.Origin}
+			o = Object{Digest: want.Digest, By: want.By, Label: g.unchanged(brought), Origin: want.Origin}
 		}
 		if (o.Label.Digest == want.Label.Digest || want.Label.after(o.Label)) &&
 			slices.ContainsFunc(labels, func(l Object) bool { return l.Label.Digest == want.Label.Digest }) {
@@ -29,8 +29,8 @@ func (g Goal) Follow(mine, offered Entry) Entry {
 	}
 	g.remove(&to, offered)
 	lacking, _ := g.issuers(to)
-	for _, i := range offered.Issuers {
-		if contains(lacking, i.Digest) {
+	for _, i := range lacking {
+		if offered.HasIssuer(i.Digest) && to.needs(i) {
 			to.Issuers = append(to.Issuers, i)
 		}
 	}
@@ -113,7 +113,7 @@ func (g Goal) Compare(mine Entry) (list []Difference) {
 	if mine.Crowded {
 		return list
 	}
-	to := g.Follow(mine, g.Entry)
+	to := g.Follow(mine, Entry{Objects: g.Objects})
 	for _, want := range g.Objects {
 		part, o := PartCertificate, mine.Object(want.Digest)
 		if !want.certificate() {

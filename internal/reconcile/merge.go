@@ -11,7 +11,7 @@ type Copy struct {
 
 // A Goal is what all copies of a key are to become.
 type Goal struct {
-	Entry // its removed objects are those that every node removes
+	Entry // its removed objects are those that every node removes; its issuers are those of all copies
 
 	copies []Copy
 }
@@ -25,6 +25,11 @@ func Merge(copies ...Copy) Goal {
 		if c.Crowded {
 			continue
 		}
+		for _, i := range c.Issuers {
+			if !g.HasIssuer(i.Digest) && !g.Outdated(i.Digest) {
+				g.Issuers = append(g.Issuers, i)
+			}
+		}
 		for _, o := range c.Objects {
 			if o.Held() {
 				g.Put(mergeHeld(g.Object(o.Digest), o))
@@ -34,11 +39,23 @@ func Merge(copies ...Copy) Goal {
 		}
 	}
 	g.renameTogether()
+	left := g.clone()
 	for _, o := range removed.Objects {
 		if o.Removed >= g.Object(o.Digest).Added {
+			left.Put(o)
+		}
+	}
+	for _, o := range left.Objects {
+		if !o.Replaced || left.Certified() { // else the certificates that replaced it are gone, too
 			g.Put(o)
 		}
 	}
+	return g
+}
+
+// Without returns the goal without some issuers.
+func (g Goal) Without(issuers []string) Goal {
+	g.Issuers = slices.DeleteFunc(slices.Clone(g.Issuers), func(i Issuer) bool { return slices.Contains(issuers, i.Digest) })
 	return g
 }
 
@@ -70,6 +87,12 @@ func (g *Goal) renameTogether() {
 	}
 }
 
+// Accepts reports whether a certificate can be added from elsewhere, such as a backup, without undoing a change.
+func (g Goal) Accepts(digest string, label Name) bool {
+	o := g.Object(digest)
+	return !g.Outdated(digest) && (o.Digest == "" || o.Held() && o.Label.Digest == label.Digest)
+}
+
 // Outdated reports whether some node has replaced an issuer by one with the same subject.
 func (g Goal) Outdated(issuer string) bool {
 	return slices.ContainsFunc(g.copies, func(c Copy) bool {
@@ -78,24 +101,19 @@ func (g Goal) Outdated(issuer string) bool {
 	})
 }
 
-// issuers returns the issuers that mine lacks, and those that were deleted from it. Only the chains of certificates that mine has
-// count, and only up to a deleted issuer: the others would not be part of its chain.
+// issuers returns the issuers that the chain of mine lacks, the nearest first, and those that were deleted from it.
 func (g Goal) issuers(mine Entry) (lacking, deleted []Issuer) {
-	for _, c := range g.copies {
-		if c.Crowded || !mine.Keeps(c.Entry) {
-			continue
-		}
-		for _, i := range c.Issuers {
-			if mine.HasIssuer(i.Digest) || contains(lacking, i.Digest) || g.Outdated(i.Digest) {
-				continue
+	mine.Issuers = slices.Clip(mine.Issuers)
+	for more := true; more; {
+		more = false
+		for _, i := range g.Issuers {
+			switch {
+			case mine.HasIssuer(i.Digest) || contains(deleted, i.Digest) || !mine.needs(i):
+			case contains(mine.Dropped, i.Digest):
+				deleted = append(deleted, i)
+			default:
+				lacking, mine.Issuers, more = append(lacking, i), append(mine.Issuers, i), true
 			}
-			if contains(mine.Dropped, i.Digest) {
-				if !contains(deleted, i.Digest) {
-					deleted = append(deleted, i)
-				}
-				break
-			}
-			lacking = append(lacking, i)
 		}
 	}
 	return lacking, deleted
@@ -104,8 +122,11 @@ func (g Goal) issuers(mine Entry) (lacking, deleted []Issuer) {
 // unchanged returns the version of a label that an object arrives with, which is no change.
 func (g Goal) unchanged(o Object) Name {
 	label := known(o.Label, g.Object(o.Digest).Label)
-	for _, c := range g.copies { // a copy that has deleted the object may know of a later label
-		label.Version = max(label.Version, known(o.Label, c.Object(o.Digest).Label).Version)
+	for _, c := range g.copies { // a copy that has removed the object may know of a later label, or have forgotten it
+		theirs := c.Object(o.Digest)
+		if label.Version = max(label.Version, known(o.Label, theirs.Label).Version); theirs.Replaced {
+			label.Version = max(label.Version, superseded)
+		}
 	}
 	return label
 }

@@ -33,22 +33,24 @@ func (g Goal) Observe(base, seen Entry) Entry {
 	renewed := false
 	for _, s := range seen.Objects {
 		o, want := base.Object(s.Digest), g.Object(s.Digest)
+		undone := o.Replaced && want.Added <= o.Removed
 		if o.Digest == "" || o.Replaced {
-			o = Object{Digest: s.Digest, Added: Pending}
+			o = Object{Digest: s.Digest, By: s.By, Added: Pending}
 		}
 		o.Removed = 0 // programs delete an object and create it again to rename it; that is no later addition
-		if want.Held() && (o.Added == Pending || want.Added > o.Added) {
+		if want.Held() && !undone && (o.Added == Pending || want.Added > o.Added) {
 			o.Added = want.Added
 		}
 		renewed = renewed || o.certificate() && o.Added == Pending && !base.Object(s.Digest).Held()
 		e.Put(o)
 	}
 	g.observeLabels(&e, base, seen)
-	certified := len(seen.certificates()) > 0
+	certified := seen.Certified()
 	for i, o := range e.Objects {
+		followed := g.Object(o.Digest).Removed != 0 && !g.Object(o.Digest).Replaced // until the key has a certificate again
 		switch {
 		case seen.Object(o.Digest).Held() || o.Replaced:
-		case o.certificate() && (o.Held() && certified || renewed):
+		case o.certificate() && certified && (o.Held() || renewed || followed):
 			e.Objects[i] = Object{Digest: o.Digest, Removed: Pending, Replaced: true}
 		case o.Held():
 			e.Objects[i].Removed = Pending
@@ -107,11 +109,13 @@ func (g Goal) observeLabels(e *Entry, base, seen Entry) {
 	}
 }
 
-// observeIssuers notes which issuers were deleted. One that leaves the chain together with an own certificate may still be on the token.
+// observeIssuers notes which issuers were deleted. One that the chain no longer needs may still be on the token.
 func (e *Entry) observeIssuers(base, seen Entry) {
 	e.Issuers = seen.Issuers
-	if seen.Keeps(base) {
-		e.Dropped = append(e.Dropped, base.Issuers...)
+	for _, i := range base.Issuers {
+		if seen.needs(i) {
+			e.Dropped = append(e.Dropped, i)
+		}
 	}
 	e.Dropped = slices.DeleteFunc(e.Dropped, func(i Issuer) bool { return seen.HasIssuer(i.Digest) })
 	e.Dropped = e.Dropped[max(0, len(e.Dropped)-maxRemoved):]
@@ -120,7 +124,7 @@ func (e *Entry) observeIssuers(base, seen Entry) {
 // remember adds the certificates that were replaced on other nodes, so that this one can pass the replacement on. Where room runs
 // out, it keeps those that some node still has, and then the latest.
 func (g Goal) remember(e *Entry) {
-	certified := len(e.certificates()) > 0
+	certified := e.Certified()
 	for _, gone := range g.Objects {
 		switch o := e.Object(gone.Digest); {
 		case !gone.Replaced || o.Held():
@@ -199,7 +203,7 @@ func (c Change) reached(seen Entry, stored func(string) bool, readBack bool) Ent
 			e.forget(o.Digest)
 		}
 	}
-	if moved && seen.ID.Digest != to.ID.Digest || !e.Keeps(from) {
+	if moved && seen.ID.Digest != to.ID.Digest {
 		e.Issuers = seen.Issuers
 	}
 	return e

@@ -10,15 +10,16 @@ import (
 
 // Package model tries histories. These tests are for what its programs do not do.
 
-// seen describes a token: "ID label", then "certificate=label" and "issuer^subject".
+// seen describes a token: "ID label", then "certificate=label" and "issuer^subject". The subject ca issues
+// certificates, and root issues ca.
 func seen(text string) Entry {
 	words := strings.Fields(text)
 	e := Entry{ID: Name{Digest: words[0]}, Label: Name{Digest: words[1]}}
 	for _, w := range words[2:] {
 		if digest, subject, is := strings.Cut(w, "^"); is {
-			e.Issuers = append(e.Issuers, Issuer{digest, subject})
+			e.Issuers = append(e.Issuers, Issuer{Digest: digest, Subject: subject, By: map[string]string{"ca": "root"}[subject]})
 		} else if digest, label, is := strings.Cut(w, "="); is {
-			e.Put(Object{Digest: digest, Label: Name{Digest: label}, Origin: Name{Digest: label}})
+			e.Put(Object{Digest: digest, By: "ca", Label: Name{Digest: label}, Origin: Name{Digest: label}})
 		}
 	}
 	return e
@@ -85,10 +86,14 @@ func TestOutcomes(t *testing.T) {
 			[]report{{0, "i k b=k"}, {0, "i k a=k"}}, []string{"i k a=k"}},
 		"each of two nodes deletes another certificate": {"i k a=k b=k",
 			[]report{{0, "i k b=k"}, {1, "i k a=k"}}, []string{"i k b=k", "i k a=k", "i k a=k b=k"}},
+		"the replacement is deleted before it is copied": {"i k a=k",
+			[]report{{2, "i k"}, {0, "i k b=k"}, {0, "i k"}}, []string{"i k", "i k a=k", "i k"}},
+		"a node that deleted one certificate gets the chain of another": {"i k a=k",
+			[]report{{1, "i k"}, {0, "i k a=k b=k sub^ca"}}, []string{"i k a=k b=k sub^ca", "i k b=k sub^ca", "i k a=k b=k sub^ca"}},
 		"a deleted public key object": {"i k public=k",
 			[]report{{0, "i k"}, {1, "i new public=new"}}, []string{"i new", "i new public=new"}},
 		"a deleted issuer still reaches others": {"i k a=k",
-			[]report{{0, "i k a=k sub^s root^r"}, {0, "i k a=k"}, {1, "i k a=k sub^s root^r"}}, []string{"i k a=k", "i k a=k sub^s root^r"}},
+			[]report{{0, "i k a=k sub^ca top^root"}, {0, "i k a=k"}, {1, "i k a=k sub^ca top^root"}}, []string{"i k a=k", "i k a=k sub^ca top^root"}},
 		"a replaced issuer is not spread": {"i k a=k",
 			[]report{{1, "i k a=k old^ca"}, {0, "i k a=k old^ca"}, {0, "i k a=k new^ca"}}, []string{"i k a=k new^ca", "i k a=k old^ca new^ca", "i k a=k new^ca"}},
 	} {
@@ -136,11 +141,39 @@ func TestCopyFromAnOldBackup(t *testing.T) {
 	s.settle(t, "i new b=new")
 }
 
+// A node misses a deletion that the others follow, and returns after the key has got another certificate.
+func TestMissedDeletion(t *testing.T) {
+	s := newSlot("i k a=k")
+	s.report(0, "i k")
+	s.copies[0].Bare = true
+	s.copies[1].Entry = seen("i k")
+	s.report(1, "i k b=k")
+	s.report(0, "i k b=k")
+	s.copies[0].Bare = false
+	s.settle(t, "i k b=k")
+}
+
 func TestUpgrade(t *testing.T) {
-	s := newSlot("i old a=old")
-	s.copies[1].Entry = s.goal().Upgrade(seen("i new b=new"), Earlier{Latest: true, Certificates: []string{"a", "b"}})
-	s.copies[2].Entry = s.goal().Upgrade(seen("i old a=old"), Earlier{Certificates: []string{"a"}})
-	s.settle(t, "i new b=new")
+	upgrade := func(s *slot, node int, text string, was Earlier) {
+		s.index++
+		s.copies[node].Entry = s.goal().Upgrade(seen(text), was).Stamp(s.index)
+	}
+	t.Run("a change that was not followed yet", func(t *testing.T) {
+		s := newSlot("i old a=old")
+		upgrade(s, 1, "i new b=new", Earlier{Latest: true, Listed: []string{"b"}, Removed: []string{"a"}})
+		s.settle(t, "i new b=new")
+	})
+	t.Run("a renewal in a closed slot", func(t *testing.T) {
+		s := newSlot("i old a=old")
+		s.report(0, "i new a=new")
+		upgrade(s, 2, "i old b=old", Earlier{Listed: []string{"a"}})
+		s.settle(t, "i new b=new")
+	})
+	t.Run("a public key object that was copied without its label", func(t *testing.T) {
+		s := newSlot("i k public=k")
+		upgrade(s, 1, "i k public=own", Earlier{Oldest: true})
+		s.settle(t, "i k public=own")
+	})
 }
 
 // What a module makes of a label is not copied to the nodes that have the right one.

@@ -31,13 +31,14 @@ func (w *wayfinder) behind(prints []string) map[cluster.Pair]time.Time {
 	return lacking
 }
 
-// follows reports whether a copy has changes to follow, as seen by all nodes that see its token.
+// follows reports whether a copy has changes to follow. Of nodes that see one token, a later report counts.
 func (w *wayfinder) follows(node, fp string) bool {
+	mine := w.held[node].Keys[fp]
 	current := func(node string) bool {
-		return !w.held[node].Keys[fp].Entry.IsZero() && !slices.ContainsFunc(w.reports.Differences(node, fp), reconcile.Difference.Follows)
+		h := w.held[node].Keys[fp]
+		return !h.Entry.IsZero() && !h.CertsSince.Before(mine.CertsSince) && !slices.ContainsFunc(w.reports.Differences(node, fp), reconcile.Difference.Follows)
 	}
-	h := w.held[node].Keys[fp]
-	return !h.Entry.IsZero() && h.Identified() && !current(node) && !slices.ContainsFunc(w.same[node], current)
+	return !mine.Entry.IsZero() && mine.Identified() && !current(node) && !slices.ContainsFunc(w.same[node], current)
 }
 
 // helps reports whether a package from one node would bring a copy on another closer to the goal.

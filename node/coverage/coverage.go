@@ -73,9 +73,10 @@ type KeyCoverage struct {
 type likeness struct {
 	id, label, stored string
 	certs             cluster.Certs
+	extra             int
 }
 
-func likenessOf(h cluster.Held) likeness { return likeness{h.ID, h.Label, h.Stored, h.Certs} }
+func likenessOf(h cluster.Held) likeness { return likeness{h.ID, h.Label, h.Stored, h.Certs, h.Extra} }
 
 // WhyStays says why the key cannot be copied, and what to do.
 func (k KeyCoverage) WhyStays() string { return ObstacleWords(k.obstacle) }

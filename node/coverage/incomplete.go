@@ -43,7 +43,8 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 	}
 	found, fp := map[string]faults{}, k.Key.Fingerprint
 	crowded := slices.DeleteFunc(slices.Clone(k.Holders), func(node string) bool {
-		return c.held[node].Keys[fp].Certificates <= reconcile.MaxCertificates || !c.slot.Takes(node)
+		h := c.held[node].Keys[fp]
+		return h.Certificates <= reconcile.MaxCertificates && h.Extra == 0 || !c.slot.Takes(node)
 	})
 	for _, node := range k.verified() {
 		f := c.faults(k, node, crowded)
@@ -64,7 +65,7 @@ func (c *comparison) compareCopies(k *KeyCoverage) map[string]faults {
 	return found
 }
 
-// faults compares one copy with the others. crowded are the nodes on which the key has more certificates than are copied.
+// faults compares one copy with the others. crowded are the nodes on which the key has more objects than are copied.
 func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f faults) {
 	mine := c.held[node].Keys[k.Key.Fingerprint]
 	if mine.Entry.IsZero() {
@@ -86,7 +87,13 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 		}
 	}
 	for _, other := range crowded {
-		if h := c.held[other].Keys[mine.Fingerprint]; h.Certificates > mine.Certificates || h.Certs != mine.Certs {
+		h := c.held[other].Keys[mine.Fingerprint]
+		if h.Extra > mine.Extra {
+			f.words = append(f.words, fmt.Sprintf("%s has it under %d names", other, h.Extra+1))
+			f.remedy = "A key is copied under one name: remove the extra objects with the program that created them"
+			break
+		}
+		if h.Certificates > reconcile.MaxCertificates && (h.Certificates > mine.Certificates || h.Certs != mine.Certs) {
 			f.words = append(f.words, fmt.Sprintf("its certificates are not the %d that %s has", h.Certificates, other))
 			f.remedy = fmt.Sprintf("At most %d certificates of a key are copied: remove those that nobody needs", reconcile.MaxCertificates)
 			break

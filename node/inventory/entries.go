@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -83,10 +84,21 @@ func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label stri
 	case known.Entry.IsZero():
 		e = goal.Upgrade(seen, k.follower.earlier(state.Keys[label], label, known, h))
 	default:
-		e = goal.Observe(known.Entry.Decode(), seen)
+		e = goal.Observe(lastReport(state, label, me, known).Entry.Decode(), seen)
 	}
 	h.Entry = e.Encode()
 	return h
+}
+
+// lastReport returns the latest report on a key by the nodes that see one token. Otherwise one of them would take what another has
+// written for the change of a program.
+func lastReport(state *cluster.State, label, me string, known cluster.Held) cluster.Held {
+	for _, other := range coverage.SameTokens(state.Slots[label])[me] {
+		if h := state.Keys[label][other].Keys[known.Fingerprint]; !h.Entry.IsZero() && h.CertsSince.After(known.CertsSince) {
+			known = h
+		}
+	}
+	return known
 }
 
 // stores reports whether a certificate is on the token, under any ID.
@@ -94,10 +106,10 @@ func (s *scan) stores(digest string) bool {
 	return slices.ContainsFunc(s.certificates, func(c hsm.Certificate) bool { return entries.Digest(c.DER) == digest })
 }
 
-// following reports whether this node, and no program, has made a key as it is. The caller holds s.looking.
+// following reports whether this node, and no program, has removed the certificates of a key. The caller holds s.looking.
 func (k *Keys) following(label string, s *scan, h cluster.Held) bool {
 	if c, changing := s.changes[h.Fingerprint]; changing {
-		return h.Entry.Decode().Keeps(c.To)
+		return !c.To.Certified()
 	}
 	return h.Entry.IsZero() && k.follower.made(label, h)
 }

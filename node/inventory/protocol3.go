@@ -139,14 +139,20 @@ func (f *Follower) prune(s *cluster.State, node string) error {
 
 // earlier returns what is known of a key that was listed before protocol 4, and is now seen as h.
 func (f *Follower) earlier(held map[string]cluster.Inventory, slot string, known, h cluster.Held) reconcile.Earlier {
+	changed := known.Stored != "" && f.Told(slot, h).Stored != known.Stored
 	was := reconcile.Earlier{
-		Latest:       !known.StoredSince.IsZero(),
-		Changed:      known.Stored != "" && f.Told(slot, h).Stored != known.Stored,
-		Certificates: append(known.CertsGone.List(), known.Certs.List()...),
+		Latest:   !known.StoredSince.IsZero() && (changed || h.Stored == known.Stored), // else the token has not kept what it followed
+		Oldest:   true,
+		NewID:    changed && h.ID != known.ID,
+		NewLabel: changed && h.Label != known.Label,
+		Listed:   known.Certs.List(),
+		Removed:  known.CertsGone.List(),
 	}
 	for _, inv := range held {
-		other := inv.Keys[h.Fingerprint]
-		was.Latest = was.Latest && (other.Stored == known.Stored || !other.StoredSince.After(known.StoredSince))
+		if other, has := inv.Keys[h.Fingerprint]; has {
+			was.Latest = was.Latest && (other.Stored == known.Stored || !other.StoredSince.After(known.StoredSince))
+			was.Oldest = was.Oldest && !other.Since.Before(known.Since)
+		}
 	}
 	return was
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/reconcile"
 )
 
 // A Memo remembers what it computed from the last listing of a token, so that one new key among thousands is described
@@ -45,10 +46,18 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 			d = &described{from, heldOf(key, from.beside, o.Unkept, protocol)}
 		}
 		m.keys[key.Ref] = d
-		if other, twice := held[d.held.Fingerprint]; twice && other.Obstacle == "" {
-			continue // the same key under two IDs: one of them is enough
+		h := d.held
+		if other, twice := held[h.Fingerprint]; twice { // one of them is described, and copied
+			extra := other.Extra
+			if protocol >= reconcile.Protocol && (other.ID != h.ID || other.Label != h.Label) {
+				extra++
+			}
+			if other.Obstacle == "" {
+				h = other
+			}
+			h.Extra = extra
 		}
-		held[d.held.Fingerprint] = d.held
+		held[h.Fingerprint] = h
 	}
 	return held
 }

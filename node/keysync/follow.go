@@ -1,9 +1,12 @@
 package keysync
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/entries"
@@ -30,16 +33,17 @@ func (r *importRun) follow(ctx context.Context) error {
 			prints = append(prints, fp)
 		}
 	}
+	if len(prints) == 0 {
+		return nil
+	}
 	edit, err := r.y.around.Keys.Edit(ctx, r.slot, prints)
 	if err != nil {
 		return err
 	}
 	defer edit.End()
 	updates, to := r.updates(edit, prints), map[string]reconcile.Entry{}
-	if n := len(prints) - len(updates); n > 0 {
-		r.pr.Say("the package changes nothing about %s: the names and certificates here are the same, later, or were deleted on purpose", acts.Plural(n, "key"))
-	}
 	if len(updates) == 0 {
+		r.pr.Say("the package has no names or certificates that are missing here and still current")
 		return nil
 	}
 	list := make([]hsm.Adaptation, len(updates))
@@ -53,20 +57,39 @@ func (r *importRun) follow(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	r.pr.Say("names and certificates of %s updated", acts.Plural(len(done), "key"))
 	for _, u := range updates {
-		now, _ := edit.Entry(u.fp)
-		if slices.Contains(done, u.fp) && !u.goal.Follow(now, u.offered).Same(now) {
+		switch now, _ := edit.Entry(u.fp); {
+		case !slices.Contains(done, u.fp):
+		case u.goal.Follow(now, u.offered).Same(now):
+			r.pr.Say("key %s already exists; %s", u.Key.Name(), u.words())
+		default:
 			r.fail(u.fp, errors.New("the HSM accepted the change, but does not show it: it may not keep such a label, ID or certificate"))
 		}
 	}
 	return nil
 }
 
+// words say what an update does, for the log of the job.
+func (u update) words() string {
+	added := slices.DeleteFunc(slices.Clone(u.Like.Certificates), func(c hsm.Certificate) bool {
+		return slices.ContainsFunc(u.Beside, func(der []byte) bool { return bytes.Equal(der, c.DER) })
+	})
+	var parts []string
+	if len(added) > 0 {
+		parts = append(parts, acts.Plural(len(added), "certificate")+" added to it")
+	}
+	if len(u.Replaced) > 0 {
+		parts = append(parts, acts.Plural(len(u.Replaced), "certificate")+" removed")
+	}
+	if len(added) < len(u.Like.Certificates) || u.Like.PublicObject || u.Like.Label != u.Key.Label || !bytes.Equal(u.Like.ID, u.Key.ID) {
+		parts = append(parts, "names updated")
+	}
+	return strings.Join(parts, ", ")
+}
+
 // updates plans the changes to some keys.
 func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []update) {
-	state, shelf := r.y.h.State(), keyforms.NewShelf(edit.Objects, reconcile.Protocol)
-	reports, have := entries.In(state, state.Slots[r.slot], r.y.h.Now()), keyforms.ByFingerprint(edit.Objects, prints)
+	reports, have, shelf := r.y.reports(r.slot), keyforms.ByFingerprint(edit.Objects, prints), keyforms.NewShelf(edit.Objects, reconcile.Protocol)
 	for _, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result != syncpkg.AlreadyThere {
@@ -83,12 +106,17 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 		}
 		u := update{fp: fp, offered: entries.Of(in.Key, in.Certificates)}
 		u.goal = reports.Goal(r.y.h.Name(), fp, reconcile.Copy{Entry: mine}, r.source(reports, fp, mine, u.offered))
-		if u.to = u.goal.Follow(mine, u.offered); !u.to.Same(mine) {
-			have[fp] = keyforms.Known(have[fp], reconcile.Protocol)
-			u.Adaptation = entries.Adaptation(hsm.Incoming{Key: have[fp], Certificates: shelf.Of(have[fp])}, in, mine, u.to)
-			u.Beside = besideID(edit.Objects, u.Key.ID)
-			list = append(list, u)
+		if u.to = u.goal.Follow(mine, u.offered); u.to.Same(mine) {
+			continue
 		}
+		key := keyforms.Known(have[fp], reconcile.Protocol)
+		u.Adaptation = entries.Adaptation(hsm.Incoming{Key: key, Certificates: shelf.Of(key)}, in, mine, u.to)
+		u.Beside = besideID(edit.Objects, key.ID)
+		if err := r.conflict(u.Adaptation, edit.Objects); err != nil {
+			r.fail(fp, err)
+			continue
+		}
+		list = append(list, u)
 	}
 	return list
 }
@@ -139,27 +167,43 @@ func (r *importRun) fail(fp string, err error) {
 func besideID(o hsm.Objects, id []byte) [][]byte {
 	var list [][]byte
 	for _, c := range o.Certificates {
-		if string(c.ID) == string(id) {
+		if bytes.Equal(c.ID, id) {
 			list = append(list, c.DER)
 		}
 	}
 	return list
 }
 
-// incoming is a key of the package without the issuers that were replaced since. One of them may belong to another key on this
-// token, where it would count as added again.
+// incoming is a key of the package without the issuers that were replaced or removed since.
 func (r *importRun) incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	in, err := keyforms.Incoming(k)
-	if err != nil || len(in.Certificates) < 2 {
-		return in, err
-	}
-	goal := r.y.goal(r.slot, k.Fingerprint())
-	in.Certificates = slices.DeleteFunc(in.Certificates, func(c hsm.Certificate) bool { return goal.Outdated(entries.Digest(c.DER)) })
-	return in, nil
+	in.Certificates = slices.DeleteFunc(in.Certificates, func(c hsm.Certificate) bool {
+		digest, me := entries.Digest(c.DER), r.y.h.Name()
+		return !bytes.Equal(c.ID, in.ID) && (r.reports.Removed(me, digest) || r.reports.Goal(me, k.Fingerprint()).Outdated(digest))
+	})
+	return in, err
 }
 
-// goal returns what a key is to become on this node.
-func (y *Importer) goal(slot, fp string) reconcile.Goal {
+// reports returns what the nodes have reported of a slot by now.
+func (y *Importer) reports(slot string) *entries.Slot {
 	s := y.h.State()
-	return entries.In(s, s.Slots[slot], y.h.Now()).Goal(y.h.Name(), fp)
+	return entries.In(s, s.Slots[slot], y.h.Now())
+}
+
+// follows reports whether the keys of a package that are here already follow it. A backup or a package of protocol 2 only adds certificates.
+func (y *Importer) follows(p *syncpkg.Package) bool {
+	return y.h.State().Protocol() >= reconcile.Protocol && p.Content.Scheme != syncpkg.SchemeCertificates && p.Head.Header.Source != y.h.Name()
+}
+
+// conflict refuses new names that another key on the token has, unless the source has that key, too.
+func (r *importRun) conflict(a hsm.Adaptation, objects hsm.Objects) error {
+	id, label := len(a.Like.ID) > 0 && !bytes.Equal(a.Like.ID, a.Key.ID), a.Like.Label != "" && a.Like.Label != a.Key.Label
+	for _, other := range objects.Keys {
+		if id && bytes.Equal(other.ID, a.Like.ID) || label && other.Label == a.Like.Label {
+			if _, both := r.y.sourceHolds(r.pkg)[keyforms.Fingerprint(other)]; !both {
+				return fmt.Errorf("the key %s has its new label or ID: rename or remove one of them", other.Name())
+			}
+		}
+	}
+	return nil
 }

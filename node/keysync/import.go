@@ -10,7 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/journal"
@@ -100,6 +100,7 @@ type importRun struct {
 	journal *journal.Journal
 	pr      *acts.Progress
 	judged  judged
+	reports *entries.Slot                // when the import began
 	begun   map[string]bool              // fingerprints that an interrupted run had begun
 	results map[string]syncpkg.KeyResult // by fingerprint
 	changed bool                         // keys that were there have new names or certificates
@@ -205,7 +206,8 @@ func (r *importRun) keys(ctx context.Context) error {
 		return err
 	}
 	var todo []int
-	beside := r.y.sourceHolds(r.pkg)
+	r.reports = r.y.reports(r.slot)
+	beside, follows := r.y.sourceHolds(r.pkg), r.y.follows(r.pkg)
 	for i, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result == syncpkg.Imported {
@@ -226,7 +228,7 @@ func (r *importRun) keys(ctx context.Context) error {
 			r.results[fp] = r.prove(k, objects)
 		case action == ActionSkip:
 			r.results[fp] = Result(k, syncpkg.AlreadyThere, nil, nil)
-			if r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
+			if follows || r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
 				continue
 			}
 			if err := r.certify(ctx, k, objects); err != nil {
@@ -242,12 +244,13 @@ func (r *importRun) keys(ctx context.Context) error {
 			todo = append(todo, i)
 		}
 	}
-	if r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
-		r.pr.At(len(r.pkg.Content.Keys), len(r.pkg.Content.Keys))
-		if r.y.h.State().Protocol() < reconcile.Protocol {
-			return r.adapt(ctx, objects)
-		}
-		return r.follow(ctx)
+	if follows {
+		err = r.follow(ctx)
+	} else if r.pkg.Content.Scheme == syncpkg.SchemeAttributes {
+		err = r.adapt(ctx, objects)
+	}
+	if err != nil {
+		return err
 	}
 	r.pr.At(len(r.pkg.Content.Keys)-len(todo), len(r.pkg.Content.Keys))
 	if len(todo) == 0 {

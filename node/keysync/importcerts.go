@@ -16,22 +16,22 @@ import (
 // missingCertificates are those that a package brings beside a key which is on the token already, and that are not
 // beside it there. Those that are there and not in the package are nobody's business here: nothing says which are newer. Those
 // that were removed here, or replaced on another node, do not come back.
-func (y *Importer) missingCertificates(slot string, k syncpkg.Key, o hsm.Objects) []hsm.Certificate {
+func (y *Importer) missingCertificates(reports *entries.Slot, slot string, k syncpkg.Key, o hsm.Objects) []hsm.Certificate {
 	fp := k.Fingerprint()
 	i := slices.IndexFunc(o.Keys, func(have hsm.Key) bool { return keyforms.Fingerprint(have) == fp })
 	if i < 0 || len(o.Keys[i].ID) == 0 { // without an ID nothing stands beside a key
 		return nil
 	}
-	return y.missingBeside(slot, k, o.Keys[i].ID, o)
+	return y.missingBeside(reports, slot, k, o.Keys[i].ID, o)
 }
 
 // missingBeside is missingCertificates for a key with a known ID here, which may differ from that at the source.
-func (y *Importer) missingBeside(slot string, k syncpkg.Key, id []byte, o hsm.Objects) []hsm.Certificate {
+func (y *Importer) missingBeside(reports *entries.Slot, slot string, k syncpkg.Key, id []byte, o hsm.Objects) []hsm.Certificate {
 	gone := y.h.State().Keys[slot][y.h.Name()].Keys[k.Fingerprint()].CertsGone.List()
-	goal := y.goal(slot, k.Fingerprint())
+	goal := reports.Goal(y.h.Name(), k.Fingerprint())
 	var missing []hsm.Certificate
 	for _, c := range k.Certificates {
-		if digest := entries.Digest(c.DER); slices.Contains(gone, digest) || goal.Object(digest).Replaced || goal.Outdated(digest) {
+		if digest := entries.Digest(c.DER); slices.Contains(gone, digest) || !goal.Accepts(digest, entries.Label(c.Label)) || reports.Removed(y.h.Name(), digest) {
 			continue
 		}
 		one, own := hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}, true
@@ -51,7 +51,7 @@ func (y *Importer) missingBeside(slot string, k syncpkg.Key, id []byte, o hsm.Ob
 // certify adds the certificates that came to a key after it had travelled. The key counts as already there, and one that
 // cannot be added is no reason to hold up the other keys.
 func (r *importRun) certify(ctx context.Context, k syncpkg.Key, objects hsm.Objects) error {
-	missing := r.y.missingCertificates(r.slot, k, objects)
+	missing := r.y.missingCertificates(r.reports, r.slot, k, objects)
 	if len(missing) == 0 {
 		return nil
 	}

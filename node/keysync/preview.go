@@ -94,7 +94,7 @@ func (y *Importer) Preview(ctx context.Context, actor cluster.Actor, digest stri
 	if err != nil {
 		v.Problem = err.Error()
 	}
-	beside := y.sourceHolds(p)
+	beside, reports := y.sourceHolds(p), y.reports(s.Header.Slot)
 	for _, k := range p.Content.Keys {
 		name := coverage.KeyName{ID: k.ID, Label: keyforms.Label(k), Type: keyforms.Kind(k), Class: k.Class, Fingerprint: k.Fingerprint()}
 		one := PreviewKey{Key: name, Certs: len(k.Certificates), Usage: strings.Join(k.Usage, ", ")}
@@ -104,11 +104,11 @@ func (y *Importer) Preview(ctx context.Context, actor cluster.Actor, digest stri
 			v.New++
 		case ActionSkip:
 			v.There++
-			if p.Content.Scheme == syncpkg.SchemeAttributes {
-				one.Why = "gets the names and certificates of " + s.Header.Source + ", unless they have changed since"
-			} else if n := len(y.missingCertificates(s.Header.Slot, k, objects)); n > 0 {
+			if n := len(y.missingCertificates(reports, s.Header.Slot, k, objects)); n > 0 && p.Content.Scheme != syncpkg.SchemeAttributes {
 				v.Certificates += n
 				one.Why = acts.Plural(n, "certificate") + " added to it"
+			} else if p.Content.Scheme == syncpkg.SchemeAttributes || reports.Helps(s.Header.Source, y.h.Name(), name.Fingerprint) {
+				one.Why = "gets the names and certificates of " + s.Header.Source + ", unless they have changed since"
 			}
 		case ActionRefuse:
 			v.Refused++

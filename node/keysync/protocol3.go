@@ -44,7 +44,7 @@ func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 		if follower.Told(r.slot, now[fp]).Stored != mine[fp].Stored {
 			continue // somebody has just changed it here, and the cluster is about to learn that
 		}
-		if change := a.plan(objects.Keys[i], in, r.y.missingBeside(r.slot, k, objects.Keys[i].ID, objects)); change != nil {
+		if change := a.plan(objects.Keys[i], in, r.y.missingBeside(r.reports, r.slot, k, objects.Keys[i].ID, objects)); change != nil {
 			list = append(list, change.Adaptation)
 			was[fp], like[fp] = mine[fp], change.like
 		}

@@ -78,7 +78,7 @@ func (w *World) Check() error {
 	for n, me := range w.nodes {
 		switch {
 		case !w.present(g, n):
-			return fmt.Errorf("the key stays incomplete on node%d: %+v", n+1, g.Compare(me.entry))
+			return fmt.Errorf("the key stays incomplete on node%d: %+v; the entries are %v", n+1, g.Compare(me.entry), w.entries())
 		case !w.start.Bare && me.Public != w.facts.label:
 			return fmt.Errorf("the public key on node%d has the label %q, not %s", n+1, me.Public, w.facts.label)
 		case len(me.Certs) > 0 && !me.Issuer:
@@ -120,4 +120,11 @@ func (w *World) checkCertificate(c certificate) error {
 		return fmt.Errorf("was renamed, and has its first label")
 	}
 	return nil
+}
+
+func (w *World) entries() (list []reconcile.Encoded) {
+	for _, n := range w.nodes {
+		list = append(list, n.entry.Encode())
+	}
+	return list
 }

@@ -33,14 +33,14 @@ const publicPrefix = "public "
 
 func (t Token) seen() reconcile.Entry {
 	e := reconcile.Entry{ID: reconcile.Name{Digest: t.ID}, Label: reconcile.Name{Digest: t.Label}}
-	put := func(digest, label string) {
-		e.Put(reconcile.Object{Digest: digest, Label: reconcile.Name{Digest: label}, Origin: reconcile.Name{Digest: label}})
+	put := func(digest, by, label string) {
+		e.Put(reconcile.Object{Digest: digest, By: by, Label: reconcile.Name{Digest: label}, Origin: reconcile.Name{Digest: label}})
 	}
 	if t.Public != "" {
-		put(reconcile.Public, publicPrefix+t.Public)
+		put(reconcile.Public, "", publicPrefix+t.Public)
 	}
 	for c, label := range t.Certs {
-		put(c, label)
+		put(c, "subject", label)
 	}
 	if t.Issuer && len(t.Certs) > 0 {
 		e.Issuers = []reconcile.Issuer{{Digest: "issuer", Subject: "subject"}}
