@@ -136,6 +136,9 @@ func (v *Situation) keyProblems() []Problem {
 	loose := 0
 	for _, slot := range v.Slots {
 		loose += slot.Loose
+		if slot.Unnoticed != "" && slot.State == cluster.Active {
+			list = append(list, Problem{Info, fmt.Sprintf("New keys in slot %s on %s may not be listed.", slot.Label, v.Node), slot.Unnoticed, paths.Slot(slot.Label), "Show slot"})
+		}
 	}
 	if loose > 0 {
 		list = append(list, Problem{Warn, fmt.Sprintf("Tokens of %s hold %s.", v.Node, words.Plural(loose, "incomplete object")),
