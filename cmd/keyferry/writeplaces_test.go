@@ -189,6 +189,8 @@ var writing = map[string]string{
 	"cmd/keyferry prepareNode": "the demo",
 	"cmd/keyferry run":         "the demo",
 	"cmd/keyferry writeReady":  "the demo",
+
+	"internal/testreport run": "make test",
 }
 
 // TestEveryWriteIsKnown finds functions that write files and are not in the list: they may need a row in the table.
