@@ -128,7 +128,7 @@ func testCertificatesAlone(t *testing.T, from, to *Member, there hsm.Key) {
 		var keys []syncpkg.Key
 		for _, k := range []hsm.Key{there, absent} {
 			p := keyforms.Packaged(k)
-			p.Certificates = []syncpkg.Certificate{{Label: "renewed", DER: c.DER}}
+			p.Certificates = []syncpkg.Certificate{{Label: c.Label, DER: c.DER}}
 			keys = append(keys, p)
 		}
 		*content = syncpkg.Certificates(keys)

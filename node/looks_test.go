@@ -53,7 +53,9 @@ func TestLooks(t *testing.T) {
 	if _, err := m.Sync.Here(t.Context(), "pki"); err != nil { // without this it takes some glances more
 		t.Fatal(err)
 	}
-	allowed := sees("another usage", "uno", func(h cluster.Held) bool { return h.Traits != made.Traits })
+	allowed := sees("another usage", "uno", func(h cluster.Held) bool { // of the private key, which may be changed last
+		return strings.Fields(h.Traits)[0] != strings.Fields(made.Traits)[0]
+	})
 	if got := coverage.Differences([]coverage.KeyCopy{{Node: "node1", Held: allowed}, {Node: "node2", Held: made}}); len(got) < 3 || got[2].Attribute != "usages" || !strings.Contains(got[2].Values["node1"], "derive") || strings.Contains(got[2].Values["node2"], "derive") {
 		t.Errorf("beside what it was: %+v", got)
 	}
