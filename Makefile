@@ -112,7 +112,7 @@ bench-sizes: deps-demo ## detection, import and synchronization with 100 to 15,0
 	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
 
 bench-beside: deps-demo ## new keys and export as in bench-sizes, with the code of commit OLD and with this one; in 4 minutes
-	@test -n "$(OLD)" || { echo "say which commit: make bench-beside OLD=v1.2"; exit 2; }
+	@test -n "$(OLD)" || { echo "say which commit: make bench-beside OLD=b7f3075"; exit 2; }
 	rm -rf bin/beside && mkdir -p bin/beside && git archive $(OLD) | tar -x -C bin/beside --exclude=bench && cp -r bench bin/beside
 	cd bin/beside && $(GO) test -c -o ../bench-old ./bench && rm -rf ../beside
 	$(GO) test -c -o bin/bench-new ./bench
