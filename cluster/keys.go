@@ -66,8 +66,9 @@ type Held struct {
 
 	Use string `json:"use,omitempty" since:"3"` // UseCA or UseOCSP, by its certificate or as its creator has said; empty: another one
 
-	Entry reconcile.Encoded `json:"entry,omitzero" since:"4"`  // its names and objects, each with a version; see entries.go
-	Extra int               `json:"extra,omitempty" since:"4"` // further objects of the same key on the token, under other names; they are not copied
+	Entry  reconcile.Encoded `json:"entry,omitzero" since:"4"`   // its names and objects, each with a version; see entries.go
+	Extra  int               `json:"extra,omitempty" since:"4"`  // further objects of the same key on the token, under other names; they are not copied
+	Astray Certs             `json:"astray,omitempty" since:"4"` // certificates of the key with an ID that no key has
 }
 
 // Classes of keys.
@@ -81,7 +82,7 @@ func (h *Held) validate() error {
 		checkLine("key type", h.Type, maxKeyType), checkID("key id", h.ID, maxKeyID), checkBlob("key label", h.Label, maxKeyLabel), checkBlob("obstacle", h.Obstacle, maxText),
 		checkRange("number of certificates", h.Certificates, 0, maxBeside), h.checkCerts(),
 		checkText("attributes", h.Traits, maxTraits), checkMatch("digest of what is stored", h.Stored, hexPattern, "hexadecimal digits in lower case are needed"),
-		checkBlob("digest of what is stored", h.Stored, maxStored), checkOneOf("use of a key", h.Use, "", UseCA, UseOCSP), h.Entry.Validate(),
+		checkBlob("digest of what is stored", h.Stored, maxStored), checkOneOf("use of a key", h.Use, "", UseCA, UseOCSP), h.Entry.Validate(), h.Astray.validate(),
 		checkRange("number of further objects", h.Extra, 0, math.MaxInt32)); err != nil {
 		return errorf(Invalid, "key %q: %v", clip(h.Fingerprint), err)
 	}

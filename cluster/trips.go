@@ -80,6 +80,16 @@ func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 	return trip
 }
 
+// Again is the way of a key to a node for which it was released or restored at some time. Earlier packages were no failed tries.
+func (t Trips) Again(node, fp string, released time.Time) (trip Trip) {
+	for _, p := range t.by[fp] {
+		if one, is := p.to[node]; is && (one.Package != "" || one.Last.After(released)) {
+			trip.add(one)
+		}
+	}
+	return trip
+}
+
 // Update is the way of names and certificates to a node that has the key. A package is on its way until the node answers, even an
 // outdated one. The node reports before it answers, so a package was a failed try if no copy has changed since it was created.
 func (t Trips) Update(node, fp string, changed time.Time) (trip Trip) {

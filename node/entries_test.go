@@ -139,15 +139,21 @@ func (p *programs) quiet() bool {
 	return true
 }
 
+// lines describes the objects of the entry.
+func (e *entry) lines() []string {
+	list := []string{objectLine(hsmtest.Number(pkcs11.CKO_PRIVATE_KEY), e.id, e.label, ""), objectLine(hsmtest.Number(pkcs11.CKO_PUBLIC_KEY), e.id, e.label, "")}
+	for _, der := range e.certs {
+		list = append(list, objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), e.id, e.label, string(der)))
+	}
+	return list
+}
+
 // expect waits until every token holds exactly these entries. Equal tokens are not enough: a change may have been undone on all.
 func (p *programs) expect(entries ...*entry) {
 	p.t.Helper()
 	var want []string
 	for _, e := range entries {
-		want = append(want, objectLine(hsmtest.Number(pkcs11.CKO_PRIVATE_KEY), e.id, e.label, ""), objectLine(hsmtest.Number(pkcs11.CKO_PUBLIC_KEY), e.id, e.label, ""))
-		for _, der := range e.certs {
-			want = append(want, objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), e.id, e.label, string(der)))
-		}
+		want = append(want, e.lines()...)
 	}
 	slices.Sort(want)
 	p.awaitTokens(func(int) []string { return want })

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/reconcile"
 	"github.com/keyferry/keyferry/internal/reconcile/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/store"
@@ -125,6 +126,9 @@ func (r *replay) want(on int) []string {
 	t := r.world.Token(on)
 	list := []string{objectLine(hsmtest.Number(pkcs11.CKO_PRIVATE_KEY), r.prefix+t.ID, r.prefix+t.Label, "")}
 	for c, label := range t.Certs {
+		if taken, aside := strings.CutPrefix(label, reconcile.Aside); aside {
+			label = taken + " (earlier)"
+		}
 		list = append(list, objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), r.prefix+t.ID, r.prefix+label, string(r.certs[c])))
 	}
 	slices.Sort(list)

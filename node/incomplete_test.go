@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -149,6 +150,63 @@ func TestPresentMeansUsable(t *testing.T) {
 			t.Errorf("the nodes have %q", p.lines(1))
 		}
 	})
+	p.scene("two renewals leave one certificate under the alias", func() {
+		e := p.newEntry("alias")
+		p.expect(e)
+		p.synchronize(cluster.ByHand)
+		earlier := *e
+		for on, mine := range []*entry{&earlier, e} {
+			p.removeCertificates(on, mine)
+			p.addCertificate(on, mine)
+			p.report(on)
+		}
+		p.synchronize(cluster.Automatic)
+		want := append(e.lines(), objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), "alias", "alias (earlier)", string(earlier.certs[0])))
+		slices.Sort(want)
+		p.awaitTokens(func(int) []string { return want })
+	})
+	p.scene("two keys are not renamed to one label", func() {
+		a, b := p.newEntry("a"), p.newEntry("b")
+		p.expect(a, b)
+		p.synchronize(cluster.ByHand)
+		for on, e := range []*entry{a, b} {
+			p.relabel(on, e, "current")
+			p.report(on)
+		}
+		p.synchronize(cluster.Automatic)
+		s := p.members[0].State()
+		if ways := coverage.Ways(s, "demo", s.Slots["demo"].Sync, time.Now()); len(ways) != 2 || ways[0].State != coverage.WayBlocked || ways[1].State != coverage.WayBlocked {
+			t.Errorf("the renames are not both blocked: %+v", ways)
+		}
+		p.relabel(0, a, "previous")
+		p.expect(a, b)
+	})
+	p.scene("a certificate that keeps the old ID is not deleted", func() {
+		e := p.newEntry("old")
+		p.expect(e)
+		for _, class := range []int{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_PUBLIC_KEY} {
+			p.others[1].SetClassID([]byte("old"), []byte("new"), class)
+		}
+		p.says("old", coverage.Incomplete, "does not have the ID of the key")
+		p.others[1].SetID([]byte("old"), []byte("new"))
+		e.id = "new"
+		p.expect(e)
+	})
+	p.scene("updates do not delay a restore", func() {
+		e := p.newEntry("restored")
+		for _, label := range []string{"once", "twice", "again"} {
+			p.expect(e)
+			p.relabel(0, e, label)
+		}
+		p.expect(e)
+		p.others[1].Delete([]byte(e.id))
+		waitFor(t, p.members[0], e.label, "node2", coverage.Removed)
+		restore := &cluster.RestoreKeys{Slot: "demo", Node: "node2", Keys: []string{p.covered(e.label).Key.Fingerprint}}
+		if _, err := p.members[0].Cluster.Apply(t.Context(), restore, console); err != nil {
+			t.Fatal(err)
+		}
+		p.expect(e)
+	})
 	p.scene("a key under two names, and a name that another key has", func() {
 		private, _ := pair("one")
 		p.others[0].Create(private)
@@ -182,6 +240,18 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.says("fixed", coverage.Incomplete, "CKA_MODIFIABLE")
 		if !slices.Equal(p.lines(1), before) {
 			p.t.Errorf("node2 had %q, and has %q", before, p.lines(1))
+		}
+	})
+	p.scene("a change on a node that nobody trusts", func() {
+		e := p.newEntry("trusted")
+		p.awaitLike(1, 0)
+		if _, err := p.members[0].Cluster.Apply(t.Context(), &cluster.SetTrust{Trusting: "node1", Trusted: "node2"}, console); err != nil {
+			t.Fatal(err)
+		}
+		p.others[1].Relabel([]byte(e.id), "unwanted")
+		p.says("trusted", coverage.Incomplete, "No other node trusts node2")
+		if got := p.covered("trusted").Nodes["node1"]; got != coverage.Present {
+			t.Errorf("the key is %s on node1", got)
 		}
 	})
 }

@@ -214,6 +214,7 @@ func TestExchangeByPages(t *testing.T) {
 	one.get("/sync?slot=CA").wants(t, http.StatusOK, "Nothing to copy: the other nodes have every key")
 	receiptsByPages(t, one, packageID(t, first, path[len(path)-64:]))
 	checkReceipt(t, one, packageID(t, first, path[len(path)-64:]))
+	renameByPages(t, first, one, two)
 }
 
 // chooseKeys makes a package with one of the two keys that node2 lacks.

@@ -56,7 +56,7 @@ func (v packageView) Done() int {
 
 // CanImport tells whether the button makes sense.
 func (v packageView) CanImport() bool {
-	return v.Preview != nil && v.Preview.Problem == "" && v.Preview.New+v.Preview.Certificates > 0
+	return v.Preview != nil && v.Preview.Problem == "" && v.Preview.New+v.Preview.Certificates+v.Preview.Updated > 0
 }
 
 func packagePage(c *call) error { return showPackage(c, nil) }

@@ -177,6 +177,11 @@ func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []
 			return nil
 		}
 	}
+	for h, o := range view { // left behind by a change of the key's ID; with a second one, Java would not find the key
+		if old := o.values[pkcs11.CKA_ID]; same(h) && bytes.Equal(c.ID, id) && c.Label != "" && label(o) == c.Label && !view.taken(0, old) {
+			return w.setNames(s, view, h, c.ID, c.Label)
+		}
+	}
 	h, err := w.put(s, certificateAttributes(c))
 	if err == nil {
 		view[h] = object{class: pkcs11.CKO_CERTIFICATE, values: map[uint][]byte{pkcs11.CKA_VALUE: c.DER, pkcs11.CKA_ID: c.ID}}

@@ -20,8 +20,10 @@ type Slot struct {
 	shared   map[string]reconcile.Goal // by fingerprint
 	compared map[pairing][]reconcile.Difference
 	helps    map[pairing]bool
-	removed  map[string]map[string]bool // by node: see Removed
-	trusts   map[string]bool            // by node: whether it trusts all that participate
+	removed  map[string]map[string]bool        // by node: see Removed
+	trusted  map[string]bool                   // by node: see Counts
+	names    map[string]map[[2]string][]string // by node: see Conflict
+	trusts   map[string]bool                   // by node: whether it trusts all that participate
 }
 
 // A pairing is a question about a key whose answer is the same for all nodes with these entries.
@@ -53,23 +55,48 @@ func (s *Slot) Copy(node, fp string) (reconcile.Copy, bool) {
 	return reconcile.Copy{Entry: e, Bare: bared && !due.After(s.now)}, true
 }
 
-// Differences compares the copy on a node with the goal of all participants, trusted or not.
+// Differences compares the copy on a node with the goal of all nodes that count, even if this one does not trust them.
 func (s *Slot) Differences(node, fp string) []reconcile.Difference {
 	barred := s.barred(node, fp, s.all(fp))
 	asked := pairing{fp: fp, mine: s.held[node].Keys[fp].Entry, barred: strings.Join(barred, " ")}
 	list, known := s.compared[asked]
-	if mine, listed := s.Copy(node, fp); listed && !known && s.all(fp).ID.Digest != "" { // else no participant has the key
+	if mine, listed := s.Copy(node, fp); listed && !known && s.all(fp).ID.Digest != "" { // else none of them has the key
 		list = s.all(fp).Without(barred).Compare(mine.Entry)
 		s.compared[asked] = list
 	}
 	return list
 }
 
-// all returns the goal of all participants.
+// Ahead reports whether the copy on a node has names or certificates that the nodes which count do not follow.
+func (s *Slot) Ahead(node, fp string) bool {
+	mine, _ := s.Copy(node, fp)
+	g := s.all(fp)
+	return g.ID.Digest != "" && (slices.ContainsFunc(mine.Objects, func(o reconcile.Object) bool { return o.Held() && g.Object(o.Digest).Digest == "" }) ||
+		slices.ContainsFunc(s.Differences(node, fp), func(d reconcile.Difference) bool { return d.Kind == reconcile.Disputed }))
+}
+
+// Counts reports whether the changes on a node count for coverage: it participates, and another participant trusts it. Where none
+// trusts another, all count.
+func (s *Slot) Counts(node string) bool {
+	if s.trusted == nil {
+		s.trusted = map[string]bool{}
+		for trusted := range s.held {
+			for other := range s.slot.Seats {
+				if other != trusted && s.slot.Takes(trusted) && s.slot.Takes(other) && s.state.Trusts(other, trusted) {
+					s.trusted[trusted] = true
+					break
+				}
+			}
+		}
+	}
+	return s.trusted[node] || len(s.trusted) == 0 && s.slot.Takes(node)
+}
+
+// all returns the goal of all nodes that count.
 func (s *Slot) all(fp string) reconcile.Goal {
 	g, known := s.shared[fp]
 	if !known {
-		g = reconcile.Merge(s.copies(fp, s.slot.Takes)...)
+		g = reconcile.Merge(s.copies(fp, s.Counts)...)
 		s.shared[fp] = g
 	}
 	return g
@@ -78,7 +105,7 @@ func (s *Slot) all(fp string) reconcile.Goal {
 // Goal returns what a node follows: its own copy, those of the participants that it trusts, and some more.
 func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
 	var g reconcile.Goal
-	if len(more) == 0 && s.slot.Takes(node) && s.trustsAll(node) {
+	if len(more) == 0 && s.Counts(node) && s.trustsAll(node) {
 		g = s.all(fp)
 	} else {
 		followed := s.copies(fp, func(other string) bool { return other == node || s.slot.Takes(other) && s.state.Trusts(node, other) })

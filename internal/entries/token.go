@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -58,8 +59,28 @@ func Digest(der []byte) string {
 	return hex.EncodeToString(sum[:cluster.CertDigest/2])
 }
 
+// aside is appended to the label of a certificate that a later one has taken; see reconcile.Aside.
+const aside = " (earlier)"
+
 // Label returns the name by which entries know the label of a certificate.
-func Label(text string) reconcile.Name { return name([]byte(text)) }
+func Label(text string) reconcile.Name {
+	if taken, is := strings.CutSuffix(text, aside); is {
+		return reconcile.Name{Digest: reconcile.Aside + name([]byte(taken)).Digest}
+	}
+	return name([]byte(text))
+}
+
+// labelText finds the label with a digest among those of some certificates, or of the later one that has taken it.
+func labelText(certs []hsm.Certificate, digest string) (string, bool) {
+	for _, c := range certs {
+		for _, text := range []string{c.Label, c.Label + aside} {
+			if Label(text).Digest == digest {
+				return text, true
+			}
+		}
+	}
+	return "", false
+}
 
 func name(b []byte) reconcile.Name {
 	sum := sha256.Sum256(b)
@@ -105,11 +126,12 @@ func Adaptation(have, in hsm.Incoming, from, to reconcile.Entry) hsm.Adaptation 
 		}
 	}
 	all := slices.Concat(have.Certificates, in.Certificates)
-	for _, o := range to.Objects {
-		value := slices.IndexFunc(all, func(c hsm.Certificate) bool { return Digest(c.DER) == o.Digest })
-		label := slices.IndexFunc(all, func(c hsm.Certificate) bool { return Label(c.Label).Digest == o.Label.Digest })
-		if written(o.Digest) && value >= 0 && label >= 0 {
-			a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: a.Like.ID, Label: all[label].Label, DER: all[value].DER})
+	for _, there := range []bool{true, false} { // a certificate gives up its label before a new one takes it
+		for _, o := range to.Objects {
+			value := slices.IndexFunc(all, func(c hsm.Certificate) bool { return Digest(c.DER) == o.Digest })
+			if label, found := labelText(all, o.Label.Digest); found && value >= 0 && written(o.Digest) && from.Object(o.Digest).Held() == there {
+				a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: a.Like.ID, Label: label, DER: all[value].DER})
+			}
 		}
 	}
 	for _, c := range have.Certificates {

@@ -11,21 +11,28 @@ func (g Goal) Follow(mine, offered Entry) Entry {
 		return to
 	}
 	labels := slices.Concat(mine.held(), offered.held())
-	for _, want := range g.held() {
-		o := mine.Object(want.Digest)
-		if !o.Held() {
-			brought := offered.Object(want.Digest)
-			if !brought.Held() || deleted(o, want) {
-				continue
-			}
-			o = Object{Digest: want.Digest, By: want.By, Label: g.unchanged(brought), Origin: want.Origin}
-		}
-		if (o.Label.Digest == want.Label.Digest || want.Label.after(o.Label)) &&
-			slices.ContainsFunc(labels, func(l Object) bool { return l.Label.Digest == want.Label.Digest }) {
+	relabel := func(o, want Object) Object {
+		if (o.Label.Digest == want.Label.Digest || want.Label.after(o.Label)) && slices.ContainsFunc(labels, func(l Object) bool {
+			return l.Label.Digest == want.Label.Digest || Aside+l.Label.Digest == want.Label.Digest
+		}) {
 			o.Label, o.Origin = want.Label, want.Origin
 		}
 		o.Added = want.Added
-		to.Put(o)
+		return o
+	}
+	for _, want := range g.held() {
+		if o := mine.Object(want.Digest); o.Held() {
+			to.Put(relabel(o, want))
+		}
+	}
+	for _, want := range g.held() {
+		brought, had := offered.Object(want.Digest), mine.Object(want.Digest)
+		if !brought.Held() || had.Held() || deleted(had, want) {
+			continue
+		}
+		if o := relabel(Object{Digest: want.Digest, By: want.By, Label: g.unchanged(brought), Origin: want.Origin}, want); !g.clashes(to, o) {
+			to.Put(o)
+		}
 	}
 	g.remove(&to, offered)
 	lacking, _ := g.issuers(to)
@@ -42,6 +49,15 @@ func follow(mine, want, offered Name) Name {
 		return want
 	}
 	return mine
+}
+
+// clashes reports whether a new object would share a label for now that it is not to share. It then waits for the right labels.
+func (g Goal) clashes(e Entry, o Object) bool {
+	mine := g.Object(o.Digest).Label
+	return !o.Label.aside() && slices.ContainsFunc(e.held(), func(other Object) bool {
+		want := g.Object(other.Digest)
+		return other.Label.Digest == o.Label.Digest && want.Held() && (want.Label.Digest != mine.Digest || mine.aside())
+	})
 }
 
 // deleted reports whether an object was deleted on its token, and has not been added anywhere since.

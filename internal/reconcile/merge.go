@@ -1,6 +1,10 @@
 package reconcile
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
 
 // A Copy is the entry of a key on one node.
 type Copy struct {
@@ -50,7 +54,41 @@ func Merge(copies ...Copy) Goal {
 			g.Put(o)
 		}
 	}
+	g.separate()
 	return g
+}
+
+// Aside marks the digest of a label that a certificate has lost to a later one.
+const Aside = "~"
+
+func (n Name) aside() bool { return strings.HasPrefix(n.Digest, Aside) }
+
+// separate takes the label from all but the latest of certificates that different nodes have under one label, as after two
+// renewals. Java finds no key by an alias that two certificates have.
+func (g *Goal) separate() {
+	certs := g.certificates()
+	if len(certs) < 2 {
+		return
+	}
+	certs = slices.DeleteFunc(certs, func(o Object) bool { return o.Label.aside() || g.sharesLabel(o.Digest) })
+	slices.SortStableFunc(certs, func(a, b Object) int { return cmp.Compare(b.Added, a.Added) })
+	for i, o := range certs {
+		if j := slices.IndexFunc(certs[:i], func(later Object) bool { return later.Label.Digest == o.Label.Digest }); j >= 0 {
+			o.Label = Name{Aside + o.Label.Digest, min(max(certs[j].Added, o.Label.Version+1), Pending)}
+			o.Origin = o.Label
+			g.Put(o)
+		}
+	}
+}
+
+// sharesLabel reports whether a program has given the label of a certificate to another one on the same token.
+func (g Goal) sharesLabel(digest string) bool {
+	return slices.ContainsFunc(g.copies, func(c Copy) bool {
+		o := c.Object(digest)
+		return o.Held() && slices.ContainsFunc(c.Objects, func(other Object) bool {
+			return other.Held() && other.Digest != digest && other.Label.Digest == o.Label.Digest
+		})
+	})
 }
 
 // Without returns the goal without some issuers.

@@ -82,6 +82,8 @@ func TestOutcomes(t *testing.T) {
 			[]report{{0, "i k a=k b=k"}, {0, "i k a=before b=k"}}, []string{"i k a=before b=k"}},
 		"a first label is used again": {"i k a=first",
 			[]report{{0, "i k a=second"}, {0, "i k a=second b=first"}}, []string{"i k a=second b=first"}},
+		"two renewals": {"i k a=k",
+			[]report{{0, "i k c=k"}, {1, "i k b=k"}}, []string{"i k b=k c=~k"}},
 		"a renewal is taken back": {"i k a=k",
 			[]report{{0, "i k b=k"}, {0, "i k a=k"}}, []string{"i k a=k"}},
 		"each of two nodes deletes another certificate": {"i k a=k b=k",

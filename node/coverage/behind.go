@@ -52,7 +52,10 @@ func (w *wayfinder) helps(from, to, fp string) bool {
 // trip is the way of a key, or of its names and certificates, to a node.
 func (w *wayfinder) trip(node, fp string) cluster.Trip {
 	since := w.certs[cluster.Pair{Key: fp, Node: node}]
-	if w.held[node].Keys[fp].Entry.IsZero() {
+	switch mine, has := w.held[node].Keys[fp]; {
+	case !has:
+		return w.trips.Again(node, fp, w.held[node].Released[fp])
+	case mine.Entry.IsZero():
 		return w.trips.To(node, fp, since)
 	}
 	return w.trips.Update(node, fp, since)

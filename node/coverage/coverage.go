@@ -146,7 +146,7 @@ type comparison struct {
 	groups [][]string // of same
 
 	reports *entries.Slot
-	ways    map[cluster.Pair]Way // where keys travel by themselves
+	ways    map[cluster.Pair]Way // where keys are copied automatically
 	now     time.Time
 }
 

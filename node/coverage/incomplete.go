@@ -25,7 +25,11 @@ func (k KeyCoverage) Incomplete() bool {
 
 // DeletedWords says which objects of the key were deleted on a node.
 func (k KeyCoverage) DeletedWords(node string) string {
-	return fmt.Sprintf("on %s, somebody has deleted %s, or left it under another ID; other nodes keep theirs, and it is not copied back", node, ListOf(k.Deleted[node]))
+	was := " was"
+	if len(k.Deleted[node]) > 1 {
+		was = " were"
+	}
+	return fmt.Sprintf("%s deleted on %s; other nodes keep theirs, and it is not copied back. If applications there need it, store it there again", ListOf(k.Deleted[node])+was, node)
 }
 
 // faults are the differences of one copy that keep it from being present.
@@ -72,6 +76,11 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 		return c.faultsInProtocol3(k, node)
 	}
 	for _, d := range c.reports.Differences(node, mine.Fingerprint) {
+		if d.Kind == reconcile.Deleted && slices.Contains(mine.Astray.List(), d.Digest) {
+			f.words = append(f.words, objectWords(d)+" does not have the ID of the key")
+			f.remedy = "Give it that ID there, or import it again with keyferry keys import-certificate"
+			continue
+		}
 		if d.Kind == reconcile.Deleted {
 			if k.Deleted == nil {
 				k.Deleted = map[string][]string{}
@@ -85,6 +94,10 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 		if d.Kind == reconcile.Disputed {
 			f.remedy = "The copies have had different names from the start, so none is changed automatically: rename the one that is wrong"
 		}
+	}
+	if c.slot.Takes(node) && !c.reports.Counts(node) && c.reports.Ahead(node, mine.Fingerprint) {
+		f.words = append(f.words, "it was changed there")
+		f.remedy = "No other node trusts " + node + ", so none follows: undo the change there"
 	}
 	for _, other := range crowded {
 		h := c.held[other].Keys[mine.Fingerprint]

@@ -205,16 +205,11 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 	}
 	h := w.held[way.Senders[0]].Keys[fp]
 	key := KeyCoverage{Key: KeyName{ID: h.ID, Label: h.Label, Fingerprint: fp}, Holders: w.keys[fp].nodes}
-	if has { // only new names can conflict
-		key.Holders = way.Senders[:1]
-		if h.ID == mine.ID {
-			key.Key.ID = ""
-		}
-		if h.Label == mine.Label {
-			key.Key.Label = ""
-		}
+	other, what := w.compare.conflict(&key, node)
+	if has {
+		other, what = w.reports.Conflict(way.Senders[0], node, fp)
 	}
-	if other, what := w.compare.conflict(&key, node); other != "" {
+	if other != "" {
 		return say(WayBlocked, "%s has another key with the same %s (fingerprint %s). Keys are never overwritten: rename or remove one of them", node, what, acts.Short(other))
 	}
 	if state, why := w.hurdle(fp, node, h); state != "" {

@@ -329,13 +329,18 @@ func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, tok
 		was := known[fp]
 		switch {
 		case !coverage.Certain(was) || !k.covered[covering(was)[0]]:
-		case there && (!k.covers(was) || now.Certs != "" || ours(now)):
+		case there && (!k.covers(was) || now.Certs != "" || ours(now) || moved(was, now)):
 		case !there && MayBe(known, fp, was, time.Now(), objects) != "":
 		default:
 			list = append(list, fp)
 		}
 	}
 	return list, nil
+}
+
+// moved reports whether a certificate that a key had is still on the token, under another ID.
+func moved(was, now cluster.Held) bool {
+	return slices.ContainsFunc(now.Astray.List(), func(digest string) bool { return slices.Contains(was.Certs.List(), digest) })
 }
 
 // tellDeleted adds to reports which of their keys another program has deleted, or whose certificates.

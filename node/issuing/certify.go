@@ -398,7 +398,7 @@ func (h held) choose(brought []*x509.Certificate, now time.Time) (*x509.Certific
 		}
 		fallthrough
 	case own == nil:
-		return nil, acts.Refuse("this certificate is for another key: %s. The key %q needs one that was issued for its own request", brought[0].Subject, h.key.Name())
+		return nil, acts.Refuse("this certificate is for another key: %s. The key %s needs one that was issued for its own request", brought[0].Subject, h.key.Name())
 	case now.After(own.NotAfter):
 		return nil, acts.Refuse("the certificate expired on %s: request a new one", day(own.NotAfter))
 	case own.NotBefore.After(now.Add(clockSlack)):

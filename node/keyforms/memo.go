@@ -32,7 +32,7 @@ type sources struct {
 // Held returns the same as the function Held.
 func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 	shelf := newShelf(o, protocol, m.certificates)
-	before := m.keys
+	before, astray := m.keys, shelf.astray(o)
 	m.certificates, m.keys = shelf.parsed, make(map[hsm.Ref]*described, len(o.Keys))
 	held := make(map[string]cluster.Held, len(o.Keys))
 	for _, key := range o.Keys {
@@ -47,6 +47,9 @@ func (m *Memo) Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 		}
 		m.keys[key.Ref] = d
 		h := d.held
+		if certs := astray[string(key.Public)]; len(certs) > 0 {
+			h.Astray = Certs(certs)
+		}
 		if other, twice := held[h.Fingerprint]; twice { // one of them is described, and copied
 			extra := other.Extra
 			if protocol >= reconcile.Protocol && (other.ID != h.ID || other.Label != h.Label) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/reconcile"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -95,6 +96,23 @@ func (s *Shelf) Of(k hsm.Key) []hsm.Certificate {
 			if !slices.ContainsFunc(list, func(c hsm.Certificate) bool { return bytes.Equal(c.DER, issuer.DER) }) {
 				list = append(list, issuer)
 			}
+		}
+	}
+	return list
+}
+
+// astray returns, by public key, the certificates of keys that have an ID which no key has.
+func (s *Shelf) astray(o hsm.Objects) map[string][]hsm.Certificate {
+	if s.protocol < reconcile.Protocol || len(o.Certificates) == 0 {
+		return nil
+	}
+	taken, list := make(map[string]bool, len(o.Keys)), map[string][]hsm.Certificate{}
+	for _, k := range o.Keys {
+		taken[string(k.ID)] = true
+	}
+	for _, c := range o.Certificates {
+		if public := s.parsed[string(c.DER)].public; public != "" && s.keys[public] && !taken[string(c.ID)] {
+			list[public] = append(list[public], c)
 		}
 	}
 	return list

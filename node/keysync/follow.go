@@ -112,8 +112,8 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 		key := keyforms.Known(have[fp], reconcile.Protocol)
 		u.Adaptation = entries.Adaptation(hsm.Incoming{Key: key, Certificates: shelf.Of(key)}, in, mine, u.to)
 		u.Beside = besideID(edit.Objects, key.ID)
-		if err := r.conflict(u.Adaptation, edit.Objects); err != nil {
-			r.fail(fp, err)
+		if other, what := reports.Conflict(r.pkg.Head.Header.Source, r.y.h.Name(), fp); other != "" {
+			r.fail(fp, fmt.Errorf("another key here has its new %s (fingerprint %s): rename or remove one of them", what, acts.Short(other)))
 			continue
 		}
 		list = append(list, u)
@@ -193,17 +193,4 @@ func (y *Importer) reports(slot string) *entries.Slot {
 // follows reports whether the keys of a package that are here already follow it. A backup or a package of protocol 2 only adds certificates.
 func (y *Importer) follows(p *syncpkg.Package) bool {
 	return y.h.State().Protocol() >= reconcile.Protocol && p.Content.Scheme != syncpkg.SchemeCertificates && p.Head.Header.Source != y.h.Name()
-}
-
-// conflict refuses new names that another key on the token has, unless the source has that key, too.
-func (r *importRun) conflict(a hsm.Adaptation, objects hsm.Objects) error {
-	id, label := len(a.Like.ID) > 0 && !bytes.Equal(a.Like.ID, a.Key.ID), a.Like.Label != "" && a.Like.Label != a.Key.Label
-	for _, other := range objects.Keys {
-		if id && bytes.Equal(other.ID, a.Like.ID) || label && other.Label == a.Like.Label {
-			if _, both := r.y.sourceHolds(r.pkg)[keyforms.Fingerprint(other)]; !both {
-				return fmt.Errorf("the key %s has its new label or ID: rename or remove one of them", other.Name())
-			}
-		}
-	}
-	return nil
 }

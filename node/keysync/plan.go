@@ -103,7 +103,11 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 		return nil, nil, acts.Refuse("no package can be created for %s", strings.Join(problems, "; "))
 	}
 	if len(receivers) == 0 {
-		return nil, nil, acts.Refuse("the receivers already have every %s of slot %q: there is nothing to send", p.Noun(), p.Slot)
+		hint := ". Names and certificates of keys that they have are sent in a certificate package (--certificates)"
+		if p.Certificates {
+			hint = ""
+		}
+		return nil, nil, acts.Refuse("the receivers already have every %s of slot %q: there is nothing to send%s", p.Noun(), p.Slot, hint)
 	}
 	for _, k := range p.Keys {
 		wanted := slices.ContainsFunc(receivers, func(r coverage.Receiver) bool { return slices.Contains(k.For, r.Node) })

@@ -28,6 +28,7 @@ type Preview struct {
 	Refused  int             `json:"refused"`
 	// Certificates that are missing beside keys which are there already, and are added to them.
 	Certificates int       `json:"certificates"`
+	Updated      int       `json:"updated"`           // keys that are there already, and may get other names and certificates
 	Problem      string    `json:"problem,omitempty"` // why it cannot be imported now
 	Imported     time.Time `json:"imported,omitzero"` // when it was imported here before
 	Apps         []string  `json:"applications"`      // that would be restarted
@@ -107,7 +108,8 @@ func (y *Importer) Preview(ctx context.Context, actor cluster.Actor, digest stri
 			if n := len(y.missingCertificates(reports, s.Header.Slot, k, objects)); n > 0 && p.Content.Scheme != syncpkg.SchemeAttributes {
 				v.Certificates += n
 				one.Why = acts.Plural(n, "certificate") + " added to it"
-			} else if p.Content.Scheme == syncpkg.SchemeAttributes || reports.Helps(s.Header.Source, y.h.Name(), name.Fingerprint) {
+			} else if p.Content.Scheme == syncpkg.SchemeAttributes && v.Imported.IsZero() || reports.Helps(s.Header.Source, y.h.Name(), name.Fingerprint) {
+				v.Updated++
 				one.Why = "gets the names and certificates of " + s.Header.Source + ", unless they have changed since"
 			}
 		case ActionRefuse:

@@ -2,7 +2,9 @@ package model
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/reconcile"
 )
@@ -13,6 +15,7 @@ type facts struct {
 	unreported [Nodes]names // empty: there is no such change
 	added      [Nodes]int   // the step at which a program last added a certificate
 	certs      []certificate
+	ambiguous  bool // a program has given one label to two certificates, or a restart has left them
 }
 
 type names struct{ id, label string }
@@ -81,6 +84,8 @@ func (w *World) Check() error {
 			return fmt.Errorf("the key stays incomplete on node%d: %+v; the entries are %v", n+1, g.Compare(me.entry), w.entries())
 		case !w.start.Bare && me.Public != w.facts.label:
 			return fmt.Errorf("the public key on node%d has the label %q, not %s", n+1, me.Public, w.facts.label)
+		case me.ambiguous() && !w.facts.ambiguous:
+			return fmt.Errorf("certificates on node%d have the same label, so Java finds no key by it: %v", n+1, me.Certs)
 		case len(me.Certs) > 0 && !me.Issuer:
 			return fmt.Errorf("node%d lacks the issuer", n+1)
 		}
@@ -127,4 +132,10 @@ func (w *World) entries() (list []reconcile.Encoded) {
 		list = append(list, n.entry.Encode())
 	}
 	return list
+}
+
+// ambiguous reports whether two certificates have a label that programs look for.
+func (t Token) ambiguous() bool {
+	labels := slices.DeleteFunc(slices.Sorted(maps.Values(t.Certs)), func(l string) bool { return strings.HasPrefix(l, reconcile.Aside) })
+	return len(labels) != len(slices.Compact(labels))
 }

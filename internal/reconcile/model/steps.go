@@ -49,9 +49,12 @@ func (s Step) String() string {
 	return fmt.Sprintf("node%d: %s", s.Node+1, s.Op)
 }
 
+// remembered is how many removed certificates an entry remembers. Of more, one that is only in a package can return.
+const remembered = 16
+
 // Steps returns the steps that are possible now and have an effect.
 func (w *World) Steps() (list []Step) {
-	g := w.goal()
+	g, room := w.goal(), len(w.facts.certs) < remembered
 	for n, me := range w.nodes {
 		add := func(possible bool, op Op, arg int) {
 			if possible {
@@ -61,8 +64,8 @@ func (w *World) Steps() (list []Step) {
 		add(w.facts.id == "" && !slices.ContainsFunc(w.nodes[:], func(n node) bool { return n.Has }), Create, 0)
 		add(me.Has, Rename, 0)
 		add(me.Has, ChangeID, 0)
-		add(me.Has && len(me.Certs) < 3, Add, 0)
-		add(len(me.Certs) > 0, Renew, 0)
+		add(me.Has && len(me.Certs) < 3 && room, Add, 0)
+		add(len(me.Certs) > 0 && room, Renew, 0)
 		add(len(me.Certs) > 0, Remove, 0)
 		add(me.dirty && !me.offline, Report, 0)
 		add(!me.offline, Offline, 0)
@@ -108,6 +111,7 @@ func (w *World) Take(s Step) error {
 		w.deliver(s.Arg, complete)
 	case Restart:
 		w.deliver(0, s.Arg)
+		w.facts.ambiguous = w.facts.ambiguous || me.ambiguous() // the old certificate is removed last
 	case CutOff:
 		w.deliver(0, cutOff)
 	default:
@@ -152,6 +156,7 @@ func (w *World) program(s Step) {
 	case Remove:
 		w.remove(n, slices.Min(slices.Collect(maps.Keys(t.Certs))))
 	}
+	w.facts.ambiguous = w.facts.ambiguous || t.ambiguous()
 }
 
 func (w *World) create(n int) {

@@ -55,7 +55,11 @@ func (t *Token) writes(to reconcile.Entry) (list []func()) {
 	if len(to.Issuers) > 0 && !t.Issuer {
 		list = append(list, func() { t.Issuer = true })
 	}
-	for _, o := range to.Objects {
+	objects := slices.Clone(to.Objects)
+	slices.SortStableFunc(objects, func(a, b reconcile.Object) int {
+		return min(len(t.Certs[b.Digest]), 1) - min(len(t.Certs[a.Digest]), 1)
+	})
+	for _, o := range objects { // those that are there first
 		switch label, public := strings.CutPrefix(o.Label.Digest, publicPrefix); {
 		case !o.Held():
 		case public && t.Public != label:

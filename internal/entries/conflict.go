@@ -1,0 +1,52 @@
+package entries
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/reconcile"
+)
+
+func namesOf(h cluster.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"label", h.Label}} }
+
+// Conflict returns another key on a node that has a name which a key would get from a sender, and whether that is the "ID" or the
+// "label". It is no conflict if both keys have that name on the sender, or if the other key is about to be renamed.
+func (s *Slot) Conflict(from, to, fp string) (other, what string) {
+	mine := namesOf(s.held[to].Keys[fp])
+	for i, name := range namesOf(s.held[from].Keys[fp]) {
+		if name == mine[i] || name[1] == "" || !s.renames(to, fp) {
+			continue
+		}
+		for _, other := range s.named(to, name) {
+			if namesOf(s.held[from].Keys[other])[i] != name && !s.renames(to, other) {
+				return other, name[0]
+			}
+		}
+	}
+	return "", ""
+}
+
+// renames reports whether a key on a node is about to get another name, or a certificate that may give it one.
+func (s *Slot) renames(node, fp string) bool {
+	unnamed := s.held[node].Keys[fp].Label == ""
+	return slices.ContainsFunc(s.Differences(node, fp), func(d reconcile.Difference) bool {
+		return d.Kind == reconcile.Renamed || unnamed && d.Kind == reconcile.Lacking
+	})
+}
+
+// named returns the keys with a name on a node, in order.
+func (s *Slot) named(node string, name [2]string) []string {
+	if s.names == nil {
+		s.names = map[string]map[[2]string][]string{}
+	}
+	if s.names[node] == nil {
+		index := map[[2]string][]string{}
+		for fp, h := range s.held[node].Keys {
+			for _, n := range namesOf(h) {
+				index[n] = append(index[n], fp)
+			}
+		}
+		s.names[node] = index
+	}
+	return slices.Sorted(slices.Values(s.names[node][name]))
+}
