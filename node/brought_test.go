@@ -30,9 +30,7 @@ func TestReceiptByHand(t *testing.T) {
 	alone := members[2]
 	nodetest.Eventually(t, "node3 knows the package", func() bool { _, ok := alone.State().Packages[id]; return ok })
 	cfgs := []Config{members[0].node.cfg, members[1].node.cfg, alone.node.cfg}
-	members[0].node.Close()
-	members[1].node.Close()
-	nodetest.Eventually(t, "node3 is alone", func() bool { return !alone.Cluster.Status().Quorum })
+	leaveAlone(t, alone, members[0], members[1])
 	jws := importAlone(t, alone, file, id)
 	alone.node.Close()
 	a, b := again(t, cfgs[0]), again(t, cfgs[1])

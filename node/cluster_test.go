@@ -101,6 +101,21 @@ func newCluster(t testing.TB, count int, change ...func(*Config)) []*Member {
 	return members
 }
 
+// leaveAlone stops the other nodes and waits until one has no majority. The leader stops last: otherwise the remaining node could win
+// an election after it was seen without a leader, and believe for a while that it has a majority.
+func leaveAlone(t testing.TB, alone *Member, others ...*Member) {
+	t.Helper()
+	leader := alone.Cluster.Status().Leader
+	for _, leads := range []bool{false, true} {
+		for _, m := range others {
+			if (m.Name() == leader) == leads {
+				m.node.Close()
+			}
+		}
+	}
+	nodetest.Eventually(t, alone.Name()+" is alone", func() bool { return !alone.Cluster.Status().Quorum })
+}
+
 const manualCode = "correct horse"
 
 // newSlot makes a slot on every node.

@@ -79,9 +79,7 @@ func TestWithoutQuorum(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfgs := []Config{members[0].node.cfg, members[1].node.cfg}
-	members[0].node.Close()
-	members[1].node.Close()
-	nodetest.Eventually(t, "node3 notices", func() bool { return !last.Cluster.Status().Quorum })
+	leaveAlone(t, last, members[0], members[1])
 	if err := last.Slots.Activate(t.Context(), console, "hand", []byte(manualCode)); err != nil {
 		t.Errorf("activating without a quorum: %v", err)
 	}

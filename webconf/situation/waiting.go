@@ -46,6 +46,7 @@ func (v *Situation) deletionProblems() []Problem {
 	var slots, lost []string
 	keys, gone := 0, 0
 	var next time.Time
+	certs := "" // some of the deletions are of certificates only
 	for _, w := range v.Waiting {
 		before, postponed := [2]int{keys, gone}, 0
 		for _, k := range w.Deletions {
@@ -57,7 +58,9 @@ func (v *Situation) deletionProblems() []Problem {
 				postponed++
 				continue
 			}
-			keys++
+			if keys++; k.Deletion.Certs {
+				certs = " (in some cases only the certificates)"
+			}
 			if next.IsZero() || k.Deletion.Due.Before(next) {
 				next = k.Deletion.Due
 			}
@@ -78,7 +81,7 @@ func (v *Situation) deletionProblems() []Problem {
 			"Other nodes keep these keys until a crypto officer decides whether to keep or delete them.", paths.Waiting, "Show keys"})
 	}
 	if keys > 0 {
-		list = append(list, Problem{Info, fmt.Sprintf("%s in %s %s deleted on one node. The other nodes will delete them, too, the first %s.", words.Plural(keys, "key"), slotWords(slots), map[bool]string{true: "was", false: "were"}[keys == 1], words.Relative(next, v.Now)),
+		list = append(list, Problem{Info, fmt.Sprintf("%s in %s%s %s deleted on one node. The other nodes will delete them, too, the first %s.", words.Plural(keys, "key"), slotWords(slots), certs, map[bool]string{true: "was", false: "were"}[keys == 1], words.Relative(next, v.Now)),
 			"If this was a mistake, choose to keep them. They are then copied back.", paths.Waiting, "Show keys"})
 	}
 	return list
