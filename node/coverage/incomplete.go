@@ -151,6 +151,8 @@ func (c *comparison) incomplete(k *KeyCoverage, node string, f faults) (Presence
 	switch w, travels := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; {
 	case !c.slot.Takes(node):
 		p, next = LeftOut, "It does not participate in the slot, so it is not updated"
+	case w.State == WayDue && !slices.ContainsFunc(w.Senders, func(from string) bool { return c.answers[from].Answers }):
+		next = "It is updated automatically once " + strings.Join(w.Senders, " or ") + " is online again"
 	case travels:
 		next = w.updateWords(c.now)
 	case !f.follows:
