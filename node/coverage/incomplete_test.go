@@ -35,6 +35,7 @@ func TestIncomplete(t *testing.T) {
 			for node, version := range map[string]reconcile.Version{"node1": 7, "node2": 0, "node3": 0} {
 				h, seat := s.Keys["ca"][node].Keys["f1"], slot.Seats[node]
 				h.Stored, h.Entry = h.Label, reconcile.Entry{ID: reconcile.Name{Digest: h.ID}, Label: reconcile.Name{Digest: h.Label, Version: version}}.Encode()
+				s.Nodes[node] = cluster.Node{Name: node, Protocol: cluster.Protocol}
 				seat.Receiver = "statement of " + node
 				s.Keys["ca"][node].Keys["f1"], slot.Seats[node] = h, seat
 			}
