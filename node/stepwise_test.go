@@ -110,14 +110,15 @@ func (p *programs) certificateKeepsLaterNames() {
 	e := p.newEntry("certificateKeepsLaterNames")
 	p.expect(e)
 	p.synchronize(cluster.ByHand)
-	e.label = "later"
-	p.addCertificate(1, e)
+	added := p.issue(e.key)
+	p.others[1].Create(p.certificate(e.id, "added", added))
 	p.report(1)
 	p.relabel(0, e, "later")
 	p.report(0)
 	p.carry(1, 0, p.members[1].Sync.BuildCertificates)
 	p.synchronize(cluster.Automatic)
-	p.expect(e)
+	want := slices.Sorted(slices.Values(append(e.lines(), objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), e.id, "added", string(added)))))
+	p.awaitTokens(func(int) []string { return want })
 }
 
 // A renewal on one node and a later rename on another both count, whichever package arrives first.

@@ -125,7 +125,7 @@ func TestDeletionProblems(t *testing.T) {
 	v.Waiting = []keysync.Waiting{deletedOf("Zones", "ksk", v.Now)}
 	list := v.WaitingProblems()
 	if len(list) != 2 || list[0].Severity != situation.Bad || list[0].Text != "A token has lost most of its keys at once: 1 key in slot Zones." ||
-		list[1].Severity != situation.Info || list[1].Text != "3 keys in slot Zones were deleted on one node. The other nodes will delete them, too, the first in 60 min." {
+		list[1].Severity != situation.Info || list[1].Text != "3 keys in slot Zones (in some cases only the certificates) were deleted on one node. The other nodes will delete them, too, the first in 60 min." {
 		t.Errorf("%+v", list)
 	}
 	v.Waiting[0].Deletions[0].Deletion.Postponed = true
