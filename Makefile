@@ -64,8 +64,9 @@ test-nodes:
 test-model:
 	$(GO_TEST) ./internal/reconcile/model
 
+# These mostly wait, so one more runs at a time. The longest come first.
 test-packages:
-	$(GO_TEST) $(RACE) $$($(GO) list ./... | grep -v -e '/cmd/keyferry$$' -e '/webconf$$' -e '/node$$' -e '/model$$')
+	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster ./syncpkg $$($(GO) list ./... | grep -v -e '/cmd/keyferry$$' -e '/webconf$$' -e '/node$$' -e '/model$$')
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
