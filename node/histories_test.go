@@ -135,11 +135,17 @@ func (r *replay) want(on int) []string {
 	return list
 }
 
-// await waits until the tokens are like those of the model, nothing is sent, and the key is present on every node.
+// await waits until the tokens are like those of the model, nothing is sent, and coverage says what follows from that.
 func (r *replay) await() {
 	r.t.Helper()
 	r.awaitTokens(r.want)
-	for _, m := range r.members {
-		waitFor(r.t, r.members[0], r.prefix+r.world.Token(0).Label, m.Name(), coverage.Present)
+	for on, m := range r.members {
+		want := coverage.Present
+		for _, label := range r.world.Token(on).Certs {
+			if strings.HasPrefix(label, reconcile.Aside) {
+				want = coverage.Incomplete
+			}
+		}
+		waitFor(r.t, r.members[0], r.prefix+r.world.Token(0).Label, m.Name(), want)
 	}
 }

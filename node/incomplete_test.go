@@ -164,6 +164,10 @@ func TestPresentMeansUsable(t *testing.T) {
 		want := append(e.lines(), objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), "alias", "alias (earlier)", string(earlier.certs[0])))
 		slices.Sort(want)
 		p.awaitTokens(func(int) []string { return want })
+		p.says("alias", coverage.Incomplete, "Java may still choose it")
+		p.removeCertificates(0, &earlier)
+		p.expect(e)
+		p.says("alias", coverage.Present, "")
 	})
 	p.scene("two keys are not renamed to one label", func() {
 		a, b := p.newEntry("a"), p.newEntry("b")

@@ -64,7 +64,7 @@ type KeyCoverage struct {
 	Certs   int       `json:"certificates"`
 	Differ  bool      `json:"certificates_differ,omitempty"` // not the same ones on all nodes that hold it
 	first   likeness  // of them
-	unlike  bool      // not all have the same names and objects
+	unlike  bool      // not all have the same names and objects, or these need a closer look
 
 	obstacle string
 }
@@ -232,7 +232,7 @@ func (k *KeyCoverage) add(node string, h cluster.Held) {
 	if len(k.Holders) == 0 {
 		k.first = likenessOf(h)
 	}
-	k.Differ, k.unlike = k.Differ || k.first.certs != h.Certs, k.unlike || k.first != likenessOf(h)
+	k.Differ, k.unlike = k.Differ || k.first.certs != h.Certs, k.unlike || k.first != likenessOf(h) || mayBeAside(h)
 	k.Holders = append(k.Holders, node)
 	k.Certs = max(k.Certs, h.Certificates)
 }

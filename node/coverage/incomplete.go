@@ -95,6 +95,14 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 			f.remedy = "The copies have had different names from the start, so none is changed automatically: rename the one that is wrong"
 		}
 	}
+	if entry, _ := c.reports.Copy(node, mine.Fingerprint); mayBeAside(mine) {
+		for _, o := range entry.Objects {
+			if o.Held() && strings.HasPrefix(o.Label.Digest, reconcile.Aside) {
+				f.words = append(f.words, fmt.Sprintf("the certificate %.8s has lost its label to a later one, and Java may still choose it", o.Digest))
+				f.remedy = `Delete the certificate whose label ends with "(earlier)" on one node`
+			}
+		}
+	}
 	if c.slot.Takes(node) && !c.reports.Counts(node) && c.reports.Ahead(node, mine.Fingerprint) {
 		f.words = append(f.words, "it was changed there")
 		f.remedy = "No other node trusts " + node + ", so none follows: undo the change there"
@@ -114,6 +122,9 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 	}
 	return f
 }
+
+// mayBeAside reports, without decoding its entry, whether a copy may have a certificate that has lost its label to a later one.
+func mayBeAside(h cluster.Held) bool { return strings.Contains(h.Entry.String(), reconcile.Aside) }
 
 func objectWords(d reconcile.Difference) string {
 	switch d.Part {
