@@ -113,6 +113,9 @@ func (s *State) KeyKind(slot, fingerprint string) string {
 	if _, master := s.Escrow.Masters[fingerprint]; master {
 		return UseEscrow
 	}
+	if use := s.lostSlot(slot).Keys[fingerprint].Use; use != "" && !s.knowsKey(slot, fingerprint) {
+		return use
+	}
 	kind := UseOther
 	for _, held := range s.Keys[slot] {
 		k, there := held.Keys[fingerprint]

@@ -17,6 +17,10 @@ type Restored struct {
 	From   string    `json:"from"`   // node that created it
 	Made   time.Time `json:"made"`   // when that was
 	Closed []string  `json:"closed"` // accounts that are closed since, until people open them
+
+	Nodes    []string            `json:"nodes,omitempty" since:"4"`     // members of the lost cluster, in order; the restored node may have one of these names
+	Slots    map[string]LostSlot `json:"slots,omitempty" since:"4"`     // of the lost cluster, by label
+	NewOwner bool                `json:"new_owner,omitempty" since:"4"` // the restore has replaced the owner certificate
 }
 
 // Restoring says how a cluster goes on from a backup, on one new node. It is no command: there is nobody yet who could agree.
@@ -82,6 +86,10 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 		return nil, err
 	}
 	next.Backup.After = &Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
+	if next.Protocol() >= protocolRestore { // that of the restored node, however old the backup is
+		next.Backup.After.NewOwner = r.Owner != nil
+		next.remember(s, r.Node.Name)
+	}
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + plural(len(closed), "account") + " closed"})
 	return &next, nil

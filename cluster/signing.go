@@ -24,6 +24,8 @@ type SigningClient struct {
 	By        string    `json:"by,omitempty"`
 
 	Signed map[string]Signed `json:"signed,omitempty"` // by node
+
+	Suspended bool `json:"suspended,omitempty" since:"4"` // by a restore: it may have been revoked after the backup was created
 }
 
 // Signed is what a node has signed for a program.

@@ -16,6 +16,8 @@ type Slot struct {
 	Sync        SyncPolicy      `json:"sync"`                   // how keys get to the nodes that lack them
 
 	Partition Partition `json:"partition,omitzero" since:"3"` // what it is for, and who uses it
+
+	Vacant []Vacancy `json:"vacant,omitempty" since:"4"` // tokens that were lost in a restore and are not replaced yet
 }
 
 // Seat is what one node has in a slot.

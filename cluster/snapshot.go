@@ -119,9 +119,7 @@ func (s *State) encode(to io.Writer) error {
 		w.put(record{Type: "forced", Value: f})
 	}
 	s.encodeLost(w)
-	if !s.Backup.IsZero() {
-		w.put(record{Type: "backup", Value: s.Backup})
-	}
+	s.encodeBackup(w)
 	if !s.Escrow.IsZero() {
 		e := s.Escrow
 		e.Keys = nil
@@ -276,6 +274,8 @@ func (r *reader) record(n int, line []byte) error {
 		return unmarshal(raw.Value, &s.Lease)
 	case "backup":
 		return unmarshal(raw.Value, &s.Backup)
+	case "lost-slot", "lost-key":
+		return r.lost(raw)
 	case "end":
 		r.ended = true
 		return expect(raw.Value, n)

@@ -23,6 +23,7 @@ func TestStateRoundTrip(t *testing.T) {
 	s = play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{versioned}}})
 	s.Backup.After = &Restored{Time: epoch, By: "console/root", Backup: "backup-1", From: "node1", Made: epoch, Closed: []string{"anna"}} // by no command
 	s.Backup.Code.Lock = []byte("lock")                                                                                                   // until cards open the keys
+	rememberAll(s)
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	b, err := json.Marshal(s)

@@ -58,6 +58,9 @@ func (s *Signing) admit(c Credential) (cluster.SigningClient, error) {
 	if !now.Before(client.Until) {
 		return client, fail(401, "expired", "the signing client %s expired on %s (it is %s on %s): register a new one", client.Name, minute(client.Until), minute(now), s.h.Name())
 	}
+	if client.Suspended {
+		return client, fail(403, "suspended", "the signing client %s is suspended, because the cluster was restored from a backup: a crypto officer can resume it", client.Name)
+	}
 	if c.Token == "" {
 		cert, err := x509.ParseCertificate(c.Certificate)
 		switch {

@@ -1,0 +1,168 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A LostSlot is a slot as the lost cluster had it. Mode, Level and Module are those of the token that the restored node had or
+// is to get.
+type LostSlot struct {
+	Label  string             `json:"label"`
+	Mode   string             `json:"mode"`
+	Level  int                `json:"level,omitempty"`
+	Module string             `json:"module"`
+	Keys   map[string]LostKey `json:"keys,omitempty"` // by fingerprint: those of all nodes, except keys that were to be destroyed
+}
+
+// A LostKey is a key that the lost cluster had.
+type LostKey struct {
+	Label string `json:"label,omitempty"`
+	Use   string `json:"use,omitempty"`   // UseCA or UseOCSP; empty: another purpose
+	Bound bool   `json:"bound,omitempty"` // no node could take it out of its HSM
+}
+
+// A Vacancy is a token that a slot lost in a restore, until a new token takes its place and its guards.
+type Vacancy struct {
+	Node   string `json:"node"`
+	Module string `json:"module"`
+	Mode   string `json:"mode"`
+	Level  int    `json:"level,omitempty"`
+}
+
+func (s Seat) vacancy() Vacancy {
+	return Vacancy{Node: s.Node, Module: s.Module, Mode: s.Mode, Level: s.Level}
+}
+
+// strictness orders modes by how many people it takes to open a token.
+func strictness(mode string) int { return slices.Index([]string{Generated, Manual, Shared}, mode) }
+
+// Vacancy returns the place that a new token of a node takes: the one of the lost node of that name, or else the best guarded one.
+func (s Slot) Vacancy(node string) (Vacancy, bool) {
+	if _, seated := s.Seats[node]; seated || len(s.Vacant) == 0 {
+		return Vacancy{}, false
+	}
+	if at := slices.IndexFunc(s.Vacant, func(v Vacancy) bool { return v.Node == node }); at >= 0 {
+		return s.Vacant[at], true
+	}
+	return slices.MaxFunc(s.Vacant, func(a, b Vacancy) int {
+		return cmp.Or(cmp.Compare(strictness(a.Mode), strictness(b.Mode)), cmp.Compare(a.Level, b.Level))
+	}), true
+}
+
+// remember keeps in s, which is being restored on one node, what the lost cluster had.
+func (s *State) remember(lost *State, node string) {
+	after := s.Backup.After
+	after.Nodes = sorted(lost.Nodes)
+	for _, label := range sorted(lost.Slots) {
+		old, slot := lost.Slots[label], s.Slots[label]
+		slot.Vacant = slices.Clone(old.Vacant) // the backup may be of a cluster whose own restore was not finished
+		for _, name := range sorted(old.Seats) {
+			if _, stays := slot.Seats[name]; !stays {
+				slot.Vacant = append(slot.Vacant, old.Seats[name].vacancy())
+			}
+		}
+		s.Slots = with(s.Slots, label, slot)
+		here, vacant := slot.Vacancy(node)
+		if !vacant {
+			here = slot.Seats[node].vacancy()
+		}
+		after.Slots = with(after.Slots, label, LostSlot{Label: label, Mode: here.Mode, Level: here.Level, Module: here.Module, Keys: lost.lostKeys(label)})
+	}
+	s.SigningClients = nil
+	for _, name := range sorted(lost.SigningClients) {
+		c := lost.SigningClients[name]
+		c.Suspended = true
+		s.SigningClients = with(s.SigningClients, name, c)
+	}
+}
+
+// lostKeys lists the keys that a slot has, and those that it still misses since an earlier restore.
+func (s *State) lostKeys(label string) map[string]LostKey {
+	keys := map[string]LostKey{}
+	for fp, k := range s.lostSlot(label).Keys {
+		if !s.knowsKey(label, fp) {
+			keys[fp] = k
+		}
+	}
+	for _, node := range sorted(s.Keys[label]) {
+		for fp, h := range s.Keys[label][node].Keys {
+			k, seen := keys[fp]
+			if !seen {
+				k = LostKey{Label: h.Label, Bound: true}
+			}
+			if k.Use != UseCA && h.Use != "" {
+				k.Use = h.Use
+			}
+			k.Bound = k.Bound && (!h.Extractable || h.Obstacle != "")
+			keys[fp] = k
+		}
+	}
+	for fp := range keys {
+		if _, ordered := s.Destruction(label, fp); ordered {
+			delete(keys, fp)
+		}
+	}
+	if len(keys) == 0 {
+		return nil // as a snapshot has it
+	}
+	return keys
+}
+
+// lostSlot returns a slot as it was before the last restore; zero without one.
+func (s *State) lostSlot(label string) LostSlot {
+	if s.Backup.After == nil {
+		return LostSlot{}
+	}
+	return s.Backup.After.Slots[label]
+}
+
+// knowsKey reports whether some node has a key in a slot, or remembers that it was removed.
+func (s *State) knowsKey(label, fp string) bool {
+	for _, inv := range s.Keys[label] {
+		_, has := inv.Keys[fp]
+		if _, had := inv.Gone[fp]; has || had {
+			return true
+		}
+	}
+	return false
+}
+
+// SuspendedClients lists the signing clients that a restore has suspended and nobody has resumed or revoked, by name.
+func (s *State) SuspendedClients() []string {
+	return slices.DeleteFunc(sorted(s.SigningClients), func(name string) bool { return !s.SigningClients[name].Suspended })
+}
+
+// encodeBackup writes what is known of backups. The keys of a lost cluster are too many for one record.
+func (s *State) encodeBackup(w *recordWriter) {
+	if s.Backup.IsZero() {
+		return
+	}
+	b := s.Backup
+	var lost map[string]LostSlot
+	if b.After != nil {
+		after := *b.After
+		lost, after.Slots = after.Slots, nil
+		b.After = &after
+	}
+	w.put(record{Type: "backup", Value: b})
+	for _, label := range sorted(lost) {
+		slot := lost[label]
+		slot.Keys = nil
+		w.put(record{Type: "lost-slot", Key: label, Value: slot})
+		putAll(w, "lost-key", lost[label].Keys)
+	}
+}
+
+// lost reads the records that encodeBackup writes after the first.
+func (r *reader) lost(raw rawRecord) error {
+	after := r.state.Backup.After
+	if after == nil {
+		return errorf(Internal, "a lost slot without a restore")
+	}
+	if raw.Type == "lost-slot" {
+		r.slot = raw.Key
+		return set(&after.Slots, raw.Key, raw.Value)
+	}
+	return within(after.Slots, r.slot, func(slot *LostSlot) error { return set(&slot.Keys, raw.Key, raw.Value) })
+}
