@@ -93,6 +93,8 @@ func whereDone(a approvals.View) string {
 		return "/new-slot?label=" + url.QueryEscape(name)
 	case a.Act == "escrow.recover":
 		return paths.Escrow
+	case a.Act == "backup.restore":
+		return restorePath
 	case a.Act == "key.create":
 		return paths.Slot(name) + "/new-key"
 	case a.Act == "key.import":

@@ -2,7 +2,6 @@ package webconf
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"mime/multipart"
 	"net/http"
@@ -20,16 +19,19 @@ const restorePath = "/backups/keys"
 // A openedView is the page on which keys are restored: before a backup was opened, or with what is in it.
 type openedView struct {
 	Open      *restore.Opened
-	Ready     int // keys that can be restored
-	Destroyed int // of these, those that were destroyed on every node
+	Ready     int             // keys that can be restored
+	Destroyed int             // of these, those that were destroyed on every node
+	Begun     bool            // some keys were chosen before
+	Approved  map[string]bool // by the ID of a request
 	Stored    []backups.Stored
 }
 
 func newOpenedView(r restore.Opened) openedView {
-	v := openedView{Open: &r}
+	v := openedView{Open: &r, Approved: map[string]bool{}}
 	for _, s := range r.Slots {
 		for _, k := range s.Keys {
-			if s.Problem == "" && k.Action == keysync.ActionImport {
+			v.Begun = v.Begun || k.Job != "" || k.Approval != ""
+			if s.Problem == "" && k.Action == keysync.ActionImport && k.Job == "" {
 				v.Ready++
 				if k.Destroyed != "" {
 					v.Destroyed++
@@ -101,7 +103,11 @@ func showOpenedBackup(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	return showRestoreKeys(c, newOpenedView(r), f)
+	v := newOpenedView(r)
+	for _, a := range c.m.Approvals.List(c.actor) {
+		v.Approved[a.ID] = a.Ready()
+	}
+	return showRestoreKeys(c, v, f)
 }
 
 // restoreBackupKeys restores the keys that were ticked.
@@ -111,12 +117,15 @@ func restoreBackupKeys(c *call) error {
 		f.fail("key", "Select at least one key.")
 		return showOpenedBackup(c, f)
 	}
+	c.patience(uploadTime)
 	jobs, err := c.m.Restores.Restore(c.Request().Context(), c.actor, restore.Choice{ID: c.Param("id"), Keys: f.Values["key"], Destroyed: f.text("destroyed") != "", Foreign: f.text("other_cluster") != ""})
 	switch {
 	case err == nil && len(jobs) == 1:
 		return c.redirect(paths.Job(jobs[0].ID))
 	case err == nil:
-		return c.done("/jobs", fmt.Sprintf("The keys of %s are being imported.", words.Plural(len(jobs), "slot")))
+		return c.done("/jobs", "The keys are being restored.")
+	case approvalOf(err) != "":
+		return awaitApprovals(c, err)
 	case f.unconfirmed(err):
 		return showOpenedBackup(c, f)
 	}
@@ -124,6 +133,24 @@ func restoreBackupKeys(c *call) error {
 		return err
 	}
 	return showOpenedBackup(c, f)
+}
+
+// awaitApprovals leads back to the open backup, which shows what each key waits for. The page of each request can repeat the form.
+func awaitApprovals(c *call, why error) error {
+	open, err := c.m.Restores.Opened(c.actor, c.Param("id"))
+	if err != nil {
+		return why
+	}
+	kept := map[string]bool{"": true}
+	for _, s := range open.Slots {
+		for _, k := range s.Keys {
+			if !kept[k.Approval] {
+				kept[k.Approval] = true
+				c.srv.kept.keep(c.m.State(), k.Approval, c.Request().URL.EscapedPath(), c.form)
+			}
+		}
+	}
+	return c.done(restorePath+"/"+open.ID, words.Sentence(why.Error()))
 }
 
 func apiOpenBackupKeys(c *call) (restore.Opened, error) {
@@ -143,6 +170,7 @@ func apiOpenedBackup(c *call) (restore.Opened, error) {
 
 func apiRestoreBackupKeys(c *call, open restore.Opened, q restore.Choice) (list []acts.Job, err error) {
 	q.ID = open.ID
+	c.patience(uploadTime)
 	jobs, err := c.m.Restores.Restore(c.Request().Context(), c.actor, q)
 	for _, j := range jobs {
 		now, jerr := c.job(j.ID, 0)

@@ -387,6 +387,7 @@ func apiKeyRoutes() []route {
 		{post, v1 + "/sync/packages/:digest/import", cluster.MaySynchronize, answerAbout(apiPackage, apiImport), small},
 		{post, v1 + "/sync/uploads", cluster.MaySynchronize, answerFile("application/octet-stream", apiUpload), stream},
 		{post, v1 + restorePath, cluster.MaySynchronize, answer(apiOpenBackupKeys), maxBackup},
+		{get, v1 + restorePath + "/:id", cluster.MaySynchronize, answer(apiOpenedBackup), none},
 		{post, v1 + restorePath + "/:id", cluster.MaySynchronize, answerAbout(apiOpenedBackup, apiRestoreBackupKeys), chosen},
 		{get, v1 + "/sync/receipts/:package/:node/jws", cluster.MayView, receiptFile, none},
 		{post, v1 + "/sync/receipts", cluster.MaySynchronize, answerFile("application/jose", apiBringReceipt), stream},

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +56,10 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFrom
 		return err
 	}
 	if q.dryRun {
-		return a.print(open, func(row func(...any)) { restoreTable(open, row) })
+		return a.print(open, func(row func(...any)) {
+			restoreTable(open, row)
+			leftOutRows(open, q, row)
+		})
 	}
 	if open.Cards != nil {
 		if open, err = a.collectCards(ctx, cl, "/backups/keys/"+open.ID+"/card", open, q.cards, q.reader); err != nil {
@@ -71,14 +76,18 @@ func (a *app) restoreKeys(ctx context.Context, c *client, open restore.Opened, q
 		flags := strings.Join(refused.Confirm, " --")
 		return fmt.Errorf("%w. Nothing was restored. To confirm, add --%s", err, strings.ReplaceAll(flags, "_", "-"))
 	}
+	failed := err
 	if err != nil {
-		return err
+		if jobs = begunImports(ctx, c, open); len(jobs) == 0 {
+			return err
+		}
+	} else if len(q.keys) == 0 {
+		failed = skippedSlots(open)
 	}
-	var failed error
 	var reports []*acts.ImportReport
 	for _, job := range jobs {
 		done, err := a.wait(ctx, c, job)
-		failed = cmp.Or(failed, err)
+		failed = errors.Join(failed, err)
 		if done.Report != nil {
 			reports = append(reports, done.Report)
 		}
@@ -91,10 +100,50 @@ func (a *app) restoreKeys(ctx context.Context, c *client, open restore.Opened, q
 		for _, k := range notChosen(open, q) {
 			row("Not restored: "+cmp.Or(k.Key.Label, k.Key.ID), cmp.Or(k.Destroyed, k.Deleted))
 		}
+		leftOutRows(open, q, row)
 	}); err != nil {
 		return err
 	}
 	return failed
+}
+
+// begunImports finds the imports that have started although other slots were held up.
+func begunImports(ctx context.Context, c *client, open restore.Opened) (jobs []acts.Job) {
+	var now restore.Opened
+	if c.do(ctx, http.MethodGet, "/backups/keys/"+open.ID, nil, &now) != nil {
+		return nil // the caller has an error to report already
+	}
+	for _, s := range now.Slots {
+		for _, k := range s.Keys {
+			if k.Job != "" && !slices.ContainsFunc(jobs, func(j acts.Job) bool { return j.ID == k.Job }) {
+				jobs = append(jobs, acts.Job{ID: k.Job, State: acts.JobRunning})
+			}
+		}
+	}
+	return jobs
+}
+
+// skippedSlots is an error that names each slot to which nothing could be restored, or nil.
+func skippedSlots(open restore.Opened) error {
+	var lines []string
+	for _, s := range open.Slots {
+		if s.Problem != "" {
+			lines = append(lines, fmt.Sprintf("slot %q was skipped: %s", s.Slot, s.Problem))
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s. Then repeat this command", strings.Join(slices.Compact(lines), "; "))
+}
+
+// leftOutRows lists the keys of the chosen slots that are not in the backup.
+func leftOutRows(open restore.Opened, q keysFromBackup, row func(...any)) {
+	for _, l := range open.LeftOut {
+		if q.all || slices.Contains(q.slots, l.Slot) {
+			row("Not in this backup", fmt.Sprintf("%s of slot %s: %s", count(l.Keys, "key"), l.Slot, l.Why))
+		}
+	}
 }
 
 // notChosen are keys that were not restored because somebody has deleted or destroyed them.

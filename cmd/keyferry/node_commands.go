@@ -420,7 +420,7 @@ func (a *app) jobsCommand() *cobra.Command {
 		RunE: list(a, at("/jobs"), func(jobs []acts.Job, row func(...any)) {
 			row("JOB", "KIND", "OBJECT", "STATE", "KEYS", "STARTED", "")
 			for _, j := range jobs {
-				row(j.ID, j.Kind, j.Object, j.State, fmt.Sprintf("%d/%d", j.Done, j.Total), ago(j.Began), j.Error)
+				row(j.ID, j.Work(), j.Object, j.State, fmt.Sprintf("%d/%d", j.Done, j.Total), ago(j.Began), j.Error)
 			}
 		}),
 	})

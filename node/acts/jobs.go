@@ -41,8 +41,21 @@ type Job struct {
 
 	Openings []Opening `json:"openings,omitempty"` // of an activation, by slot and node
 
+	From string `json:"from,omitempty"` // of an import: "backup" or "escrow", where its keys are not from another node
+
 	err  error
 	done chan struct{}
+}
+
+// Work is what a job does: its Kind, or "restore" or "recover" for the import of keys from a backup or from escrow.
+func (j Job) Work() string {
+	switch j.From {
+	case "backup":
+		return "restore"
+	case "escrow":
+		return "recover"
+	}
+	return j.Kind
 }
 
 // JobLine is one line of a job's log.
@@ -79,7 +92,22 @@ func (j *Jobs) Close() {
 
 // Start runs f as a job. Its context ends with the node, not with the request that began it.
 func (j *Jobs) Start(kind, object string, actor cluster.Actor, f func(context.Context, *Progress) error) *Job {
-	job := &Job{ID: cluster.NewID(), Kind: kind, Object: object, Actor: actor, State: JobRunning, Began: time.Now().UTC(), done: make(chan struct{})}
+	return j.start(&Job{Kind: kind, Object: object, Actor: actor}, f)
+}
+
+// StartImport is Start for the import of the package with an ID.
+func (j *Jobs) StartImport(slot, id string, actor cluster.Actor, f func(context.Context, *Progress) error) *Job {
+	job := &Job{Kind: "import", Object: "slot/" + slot, Actor: actor}
+	if b := j.h.State().Packages[id].Backup; b != nil && b.Escrow {
+		job.From = "escrow"
+	} else if b != nil {
+		job.From = "backup"
+	}
+	return j.start(job, f)
+}
+
+func (j *Jobs) start(job *Job, f func(context.Context, *Progress) error) *Job {
+	job.ID, job.State, job.Began, job.done = cluster.NewID(), JobRunning, time.Now().UTC(), make(chan struct{})
 	j.mu.Lock()
 	j.running[job.ID] = job
 	j.mu.Unlock()

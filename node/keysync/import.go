@@ -79,7 +79,7 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	if !ok {
 		return nil, acts.Refusing(fmt.Errorf("slot %q: %w; wait until it has finished", slot, errBusy))
 	}
-	return y.h.Jobs.Start("import", "slot/"+slot, actor, func(ctx context.Context, pr *acts.Progress) error {
+	return y.h.Jobs.StartImport(slot, s.Header.ID, actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer release()
 		do := y.h.Acts.Do
 		if actor.Kind != cluster.ByNode { // what a person has carried to a node that is cut off is for that node

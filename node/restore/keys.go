@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -35,6 +36,8 @@ type Opened struct {
 	Slots   []Slot    `json:"slots"`
 	Cards   *Cards    `json:"cards,omitempty"` // where smart cards protect the keys
 	Drill   string    `json:"drill,omitempty"` // of a drill that has waited for cards: its job
+
+	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // keys that the node had, and that are not in the backup
 }
 
 // Slot is the keys of one slot.
@@ -53,6 +56,9 @@ type Key struct {
 	Deleted string `json:"deleted,omitempty"`
 	// Destroyed says when and by whom it was destroyed on every node. It comes back only if somebody says that they know that.
 	Destroyed string `json:"destroyed,omitempty"`
+
+	Approval string `json:"approval,omitempty"` // request that it waits for, since it was chosen
+	Job      string `json:"job,omitempty"`      // that imports it, since it was chosen
 }
 
 // Chosen reports whether a key is restored where nobody chooses.
@@ -66,6 +72,8 @@ type pending struct {
 	actor cluster.Actor
 	parts []part
 	cards *cardRound // nil: the recovery code was enough
+
+	progress *progress
 }
 
 // A part is a package that is not sealed yet: its keys can be opened by the slot's token, and by nothing else.
@@ -153,7 +161,9 @@ type Choice struct {
 	Foreign bool `json:"other_cluster"`
 }
 
-// Choice imports keys from a backup that was opened, and returns one import for each slot.
+// Restore imports keys from a backup that was opened, and returns the imports. Where the keys of some slots cannot be restored
+// now, it returns the imports of the others and an error that names these slots. The backup then stays open, and the same choice
+// continues. Where no keys are named, slots with a Problem are skipped without an error.
 func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) ([]*acts.Job, error) {
 	open, err := rs.waiting.find(r.ID, actor, rs.h.Now())
 	if err != nil {
@@ -162,7 +172,7 @@ func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) 
 	if c := open.cards.view(); c != nil && c.Missing > 0 {
 		return nil, acts.Refuse("%d of %s must still be read: %s", c.Missing, acts.Plural(c.Need, "smart card"), c.Left())
 	}
-	wanted, err := open.choose(r)
+	wanted, blocked, err := open.choose(r)
 	if err != nil {
 		return nil, err
 	}
@@ -174,22 +184,9 @@ func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) 
 	if err := ask.Refusal(); err != nil {
 		return nil, err
 	}
-	var jobs []*acts.Job
-	for _, part := range open.parts {
-		keys := slices.DeleteFunc(slices.Clone(part.content.Keys), func(k syncpkg.Key) bool { _, is := wanted[slotKey{part.header.Slot, k.Fingerprint()}]; return !is })
-		if len(keys) == 0 {
-			continue
-		}
-		part.content.Keys = keys
-		digest, err := rs.packRestored(ctx, actor, open.view, part, wanted)
-		if err != nil {
-			return jobs, err
-		}
-		job, err := rs.around.Sync.Import(ctx, actor, digest)
-		if err != nil {
-			return jobs, fmt.Errorf("the keys are in a package on this node, which can be imported later: %w", err)
-		}
-		jobs = append(jobs, job)
+	jobs, held := rs.importParts(ctx, open, wanted)
+	if held = append(held, blocked...); len(held) > 0 {
+		return jobs, held
 	}
 	rs.waiting.drop(r.ID)
 	return jobs, nil
@@ -197,40 +194,45 @@ func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) 
 
 type slotKey struct{ slot, fingerprint string }
 
-// choose finds the keys that a person wants.
-func (r pending) choose(q Choice) (map[slotKey]Key, error) {
-	names, wanted, used := q.Keys, map[slotKey]Key{}, map[string]bool{}
-	var problems []string
+// choose finds the keys that a person wants. blocked are the slots with a Problem of which keys were named.
+func (r pending) choose(q Choice) (wanted map[slotKey]Key, blocked heldUp, err error) {
+	wanted = map[slotKey]Key{}
+	names, used := q.Keys, map[string]bool{}
 	for _, s := range r.view.Slots {
-		if s.Problem != "" {
-			problems = append(problems, s.Problem)
-			continue
-		}
+		concerned := len(names) == 0
 		for _, k := range s.Keys {
-			i := slices.IndexFunc(names, func(n string) bool {
-				return n == k.Key.Fingerprint || n != "" && (n == k.Key.Label || strings.EqualFold(n, k.Key.ID))
-			})
-			if i >= 0 {
-				used[names[i]] = true
+			named := false
+			for _, n := range names {
+				if n == k.Key.Fingerprint || n != "" && (n == k.Key.Label || strings.EqualFold(n, k.Key.ID)) {
+					used[n], named, concerned = true, true, true
+				}
 			}
 			missing := k.Action == keysync.ActionImport && (k.Deleted == "" || q.Deleted) && (k.Destroyed == "" || q.Destroyed)
-			if i >= 0 || len(names) == 0 && missing {
+			if s.Problem == "" && (named || len(names) == 0 && missing) {
 				wanted[slotKey{s.Slot, k.Key.Fingerprint}] = k
 			}
 		}
-	}
-	for _, n := range names {
-		if !used[n] {
-			problems = append(problems, fmt.Sprintf("the backup has no key %q", n))
+		if s.Problem != "" && concerned {
+			blocked = append(blocked, notRestored(s.Slot, acts.Refuse("%s", s.Problem)))
 		}
 	}
-	if len(names) > 0 && len(problems) > 0 || len(wanted) == 0 && len(problems) > 0 {
-		return nil, acts.Refuse("nothing was restored: %s", coverage.Some(problems))
+	var unknown []string
+	for _, n := range names {
+		if !used[n] {
+			unknown = append(unknown, fmt.Sprintf("the backup has no key %q", n))
+		}
 	}
-	if len(wanted) == 0 {
-		return nil, acts.Refuse("there is nothing to restore: the tokens have all keys of the backup, except those that were deleted or destroyed; these come back only if you select them")
+	switch {
+	case len(unknown) > 0:
+		return nil, nil, acts.Refuse("nothing was restored: %s", coverage.Some(unknown))
+	case len(wanted) == 0 && len(blocked) > 0:
+		return nil, nil, blocked
+	case len(wanted) == 0:
+		return nil, nil, acts.Refuse("there is nothing to restore: the tokens have all keys of the backup, except those that were deleted or destroyed; these come back only if you select them")
+	case len(names) == 0:
+		return wanted, nil, nil
 	}
-	return wanted, nil
+	return wanted, blocked, nil
 }
 
 // destroyed names the keys that were destroyed on every node.

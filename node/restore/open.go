@@ -44,8 +44,8 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 	}
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
-	r := pending{actor: actor, view: Opened{ID: cluster.NewID(), Until: now.Add(restoreWaits), Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
-		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}}}
+	r := pending{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: cluster.NewID(), Until: now.Add(restoreWaits), Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
+		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut}}
 	var ready []*syncpkg.Package
 	for _, p := range b.packages {
 		slot := rs.compareKeys(ctx, p)
@@ -100,8 +100,11 @@ func (w WrongCode) Unwrap() error { return w.error }
 // Opened is what Open has shown to somebody, as long as it waits for their word.
 func (rs *Restores) Opened(actor cluster.Actor, id string) (Opened, error) {
 	r, err := rs.waiting.find(id, actor, rs.h.Now())
-	r.view.Cards = r.cards.view()
-	return r.view, err
+	if err != nil {
+		return Opened{}, err
+	}
+	r.view.Cards, r.view.Slots = r.cards.view(), r.progress.show(r.view.Slots)
+	return r.view, nil
 }
 
 // mayRestore asks early what is asked again when keys are restored.

@@ -153,7 +153,7 @@ func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, c
 		return Leaving{}, acts.Refusing(err)
 	}
 	if j, busy := s.h.Jobs.On("slot/" + label); busy {
-		return Leaving{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Kind, j.Actor)
+		return Leaving{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Work(), j.Actor)
 	}
 	if s.IsOpen(label) { // a key may be a moment old
 		brief, cancel := context.WithTimeout(ctx, closeTime)

@@ -52,7 +52,7 @@ func (s *changer) mayRotate(t *seat) error {
 		return err
 	}
 	if j, busy := s.h.Jobs.On("slot/" + rec.Slot); busy {
-		return acts.Refuse("a job is running on slot %q (%s, started by %s): change the code when it has finished", rec.Slot, j.Kind, j.Actor)
+		return acts.Refuse("a job is running on slot %q (%s, started by %s): change the code when it has finished", rec.Slot, j.Work(), j.Actor)
 	}
 	return nil
 }

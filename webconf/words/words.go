@@ -253,6 +253,10 @@ func JobWord(kind string) string {
 		return "Create package"
 	case "import":
 		return "Import package"
+	case "restore":
+		return "Restore keys from a backup"
+	case "recover":
+		return "Recover key from escrow"
 	case "activate":
 		return "Activate slots"
 	case "restart":

@@ -1,0 +1,140 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/syncpkg"
+)
+
+// progress is how far the parts of an open backup are restored. A part can be sealed only once, because its keys are bound to the ID
+// of its package. So a choice that is repeated continues with the parts that are left.
+type progress struct {
+	turn sync.Mutex // one choice at a time
+
+	mu    sync.Mutex
+	steps map[string]step // by the ID of a part's package
+}
+
+// A step is how far one part is.
+type step struct {
+	slot     string
+	keys     []string  // fingerprints of the keys that were chosen
+	approval string    // request that they wait for
+	digest   string    // of their package, once it is recorded
+	job      *acts.Job // that imports it
+}
+
+func (p *progress) of(id string) step {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.steps[id]
+}
+
+func (p *progress) set(id string, s step) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.steps[id] = s
+}
+
+// show returns a copy of slots in which each key names its import or its request for approval.
+func (p *progress) show(slots []Slot) []Slot {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	steps := map[slotKey]step{}
+	for _, s := range p.steps {
+		for _, fp := range s.keys {
+			steps[slotKey{s.slot, fp}] = s
+		}
+	}
+	slots = slices.Clone(slots)
+	for i, slot := range slots {
+		slots[i].Keys = slices.Clone(slot.Keys)
+		for j, k := range slot.Keys {
+			s := steps[slotKey{slot.Slot, k.Key.Fingerprint}]
+			if slots[i].Keys[j].Approval = s.approval; s.job != nil {
+				slots[i].Keys[j].Job = s.job.ID
+			}
+		}
+	}
+	return slots
+}
+
+// importParts starts an import for each part with wanted keys, and returns these and the imports of earlier attempts. A part that
+// cannot be imported now does not stop the others.
+func (rs *Restores) importParts(ctx context.Context, open pending, wanted map[slotKey]Key) (jobs []*acts.Job, held heldUp) {
+	open.progress.turn.Lock()
+	defer open.progress.turn.Unlock()
+	last := map[string]*acts.Job{} // by slot
+	for _, part := range open.parts {
+		slot := part.header.Slot
+		part.content.Keys = slices.DeleteFunc(slices.Clone(part.content.Keys), func(k syncpkg.Key) bool { _, is := wanted[slotKey{slot, k.Fingerprint()}]; return !is })
+		if len(part.content.Keys) == 0 {
+			continue
+		}
+		if before := last[slot]; before != nil { // a large slot has several parts, and takes one import at a time
+			_, _ = rs.h.Jobs.Wait(ctx, before) // the job reports its own result
+		}
+		s, err := rs.advance(ctx, open, part, wanted)
+		if open.progress.set(part.header.ID, s); s.job != nil {
+			jobs, last[slot] = append(jobs, s.job), s.job
+		}
+		if err != nil {
+			held = append(held, notRestored(slot, err))
+		}
+	}
+	return jobs, held
+}
+
+// advance takes one part as far as it can go now.
+func (rs *Restores) advance(ctx context.Context, open pending, part part, wanted map[slotKey]Key) (s step, err error) {
+	var keys []string
+	for _, k := range part.content.Keys {
+		keys = append(keys, k.Fingerprint())
+	}
+	slices.Sort(keys)
+	if s = open.progress.of(part.header.ID); s.digest == "" {
+		s = step{slot: part.header.Slot, keys: keys}
+		if _, err := rs.around.Slots.Token(s.slot); err != nil { // before an approval is used up
+			return s, err
+		}
+		if s.digest, err = rs.packRestored(ctx, open.actor, open.view, part, wanted); err != nil {
+			if e, ok := errors.AsType[*cluster.Error](err); ok && e.Code == cluster.NeedsApproval {
+				s.approval = e.Approval
+			}
+			return s, err
+		}
+	}
+	if s.job == nil {
+		if s.job, err = rs.around.Sync.Import(ctx, open.actor, s.digest); err != nil {
+			return s, fmt.Errorf("they are in a package on this node, which can be imported later: %w", err)
+		}
+	}
+	if slices.ContainsFunc(keys, func(fp string) bool { _, sealed := slices.BinarySearch(s.keys, fp); return !sealed }) {
+		return s, acts.Refuse("other keys of this slot were selected before: open the backup again to restore more")
+	}
+	return s, nil
+}
+
+// heldUp has an error for each slot with chosen keys that were not restored.
+type heldUp []error
+
+func notRestored(slot string, why error) error {
+	return fmt.Errorf("keys of slot %q were not restored: %w", slot, why)
+}
+
+func (h heldUp) Error() string {
+	var lines []string
+	for _, err := range h {
+		lines = append(lines, err.Error())
+	}
+	return strings.Join(slices.Compact(lines), "; ")
+}
+
+func (h heldUp) Unwrap() []error { return h }
