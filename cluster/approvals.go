@@ -351,6 +351,8 @@ func policyAct(cmd Command) string {
 		return policySet
 	case *ConfirmDeletions, *DropEscrowed:
 		return keyDestroy
+	case *ResumeSigningClient:
+		return signingAdd
 	}
 	return actName(cmd)
 }

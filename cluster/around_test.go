@@ -65,6 +65,7 @@ func ways() map[string]way {
 		"trust that lets keys travel":        {"node1", anna, &SetTrust{Trusting: "node2", Trusted: "node1", Trust: true}, []string{"trust.set", syncRelease, syncBuild}},
 		"trust that lets none travel":        {"node1", anna, &SetTrust{Trusting: "node4", Trusted: "node1", Trust: true}, []string{"trust.set"}},
 		"a program that has digests signed":  {"node1", anna, &AddSigningClient{Client: testClient("build")}, []string{signingAdd, certificateIssue, slotSetMode}},
+		"a program that signs again":         {"node1", anna, &ResumeSigningClient{Name: "old", Slot: "payments"}, []string{signingAdd, certificateIssue, slotSetMode}},
 		"a key from escrow":                  {"node1", anna, recovery("act-9", "key-2"), []string{escrowRecover}}, // refused without that policy; TestEscrow adds the others
 		"a key taken into escrow":            {"node1", anna, act("escrow.take", escrows), []string{syncRelease, syncBuild}},
 		"a key created with escrow":          {"node1", anna, act(keyCreate, escrows), []string{syncRelease, syncBuild}},
@@ -102,7 +103,7 @@ func ways() map[string]way {
 		"one's own certificate":              {"node1", as("cora"), &AddCertificate{Name: "cora", Certificate: testCertificate(9)}, []string{factorCertified}},
 		"one's own passkey":                  {"node1", as("cora"), &AddPasskey{Name: "cora", Passkey: testPasskey("cora")}, []string{factorPasskey}},
 		"the password of somebody powerless": {"node1", anna, &ResetPassword{Name: "gerd", Hash: testHash}, []string{accountReset}},
-		"a recovery code":                    {"node1", anna, testRecoveryCode("one", ""), []string{recoveryCode, syncRelease, syncBuild}},
+		"a recovery code":                    {"node1", anna, testRecoveryCode("one", ""), []string{recoveryCode, syncRelease, syncBuild, slotSetMode}},
 		"cards that open keys in backups":    {"node1", anna, &ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")}, []string{backupCards, syncRelease, syncBuild}},
 		"a policy":                           {"node1", anna, &SetPolicy{Act: "app.put", Needs: 1, Role: Auditor}, []string{policySet, "app.put"}},
 		"a policy removed":                   {"node1", anna, &RemovePolicy{Act: "app.put"}, []string{policySet, "app.put"}},
@@ -147,6 +148,7 @@ func TestNoWayAroundPolicies(t *testing.T) {
 	if !base.Slots["payments"].Seats["node3"].Waits {
 		t.Fatal("a new token in a guarded slot does not wait")
 	}
+	suspend(base, "old", "payments", UseOther)
 	known, asked, open := map[string]bool{}, 0, 0
 	for name, w := range ways() {
 		known[actName(w.cmd)] = true

@@ -179,6 +179,8 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 		}
 	}
 	switch c.Act {
+	case slotCreate:
+		return s.mayCreate(c, m)
 	case escrowRecover:
 		return s.mayRecover(c, m)
 	case keyRemoveHere:

@@ -99,6 +99,7 @@ var kinds = map[string]kind{
 	"app.turn":            {func() Command { return new(TakeTurn) }, 4, MayReport, true},
 	signingAdd:            {func() Command { return new(AddSigningClient) }, 3, MayManageKeys, false},
 	"signing.revoke":      {func() Command { return new(RevokeSigningClient) }, 3, MayManageKeys, false},
+	"signing.resume":      {func() Command { return new(ResumeSigningClient) }, 4, MayManageKeys, false},
 	"signing.report":      {func() Command { return new(ReportSigned) }, 3, MayReport, true},
 	"act.begin":           {func() Command { return new(BeginAct) }, 1, "", true},
 	"act.end":             {func() Command { return new(EndAct) }, 1, MayEndAct, true},

@@ -196,6 +196,7 @@ func TestAuthorization(t *testing.T) {
 		"app.run":             {&ReportRun{App: "ejbca", Run: Run{OK: true}}, nodes},
 		"app.turn":            {&TakeTurn{App: "ejbca", Way: TurnSafe, Seconds: 150}, nodes},
 		signingAdd:            {&AddSigningClient{Client: testClient("build")}, operators},
+		"signing.resume":      {&ResumeSigningClient{Name: "build", Slot: "payments"}, operators},
 		"signing.revoke":      {&RevokeSigningClient{Name: "build", Slot: "payments"}, operators},
 		"signing.report":      {&ReportSigned{Client: "build", Since: epoch, Keys: []SignedKey{{"key-1", "ca-2026", 1}}}, nodes},
 		"act.begin":           {&BeginAct{ID: "act-3", Act: "slot.activate", Object: "slot/payments", Permission: MayActivate}, operators},

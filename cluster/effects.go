@@ -33,14 +33,18 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		}
 		return acts
 	case *SetRecoveryCode:
-		if len(c.Lock) > 0 || !bytes.Equal(c.Public, s.Backup.Code.Public) { // all nodes wrap their keys for its holder
+		another := !bytes.Equal(c.Public, s.Backup.Code.Public)
+		if another && s.Protocol() >= protocolRestore { // its holder reads the generated codes in the next backup
+			return []string{syncRelease, syncBuild, slotSetMode}
+		}
+		if another || len(c.Lock) > 0 { // all nodes wrap their keys for its holder
 			return []string{syncRelease, syncBuild}
 		}
 	case *ProtectBackups:
 		return []string{syncRelease, syncBuild}
 	case *AdmitSeat:
 		slot := s.Slots[c.Slot]
-		return s.joining(slot, slot.Seats[c.Node])
+		return s.admitting(slot, slot.Seats[c.Node])
 	case *SetLevel:
 		if s.opensLevel(c) {
 			return []string{syncRelease, syncBuild}
@@ -53,6 +57,8 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		}
 	case *AddSigningClient: // a certificate is a signature, and the client signs as if it had the code
 		return []string{certificateIssue, slotSetMode}
+	case *ResumeSigningClient:
+		return append(s.effects(&AddSigningClient{}, actor, node), signingAdd)
 	case *SetTrust:
 		if c.Trust && s.opensWay(c.Trusted, c.Trusting) {
 			return []string{syncRelease, syncBuild}
@@ -102,7 +108,11 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 	switch c.Act {
 	case slotCreate:
-		return s.joining(s.Slots[c.Slot], Seat{Node: node, Mode: c.Mode})
+		acts := s.joining(s.Slots[c.Slot], Seat{Node: node, Mode: c.Mode})
+		if s.Slots[c.Slot].changesMode(node, c.Mode) {
+			acts = append(acts, modeChange()...)
+		}
+		return acts
 	case slotSetMode: // the token gets another code
 		return []string{slotChangeCode}
 	case seatRemove:

@@ -21,7 +21,7 @@ func (s *State) joining(slot Slot, seat Seat) (acts []string) {
 	if s.Protocol() < protocolGuards || len(others) == 0 {
 		return nil
 	}
-	if p, shared := slot.Generation(seat.Generation); seat.Mode == Shared && shared && slices.Contains(p.Nodes, seat.Node) {
+	if slot.shares(seat) {
 		return nil // who has set its custodians has decided all that
 	}
 	acts = []string{slotCreate}
@@ -32,6 +32,27 @@ func (s *State) joining(slot Slot, seat Seat) (acts []string) {
 		acts = append(acts, slotSetMode)
 	}
 	return acts
+}
+
+// shares reports whether a token has the code of custodians who were set for it.
+func (s Slot) shares(seat Seat) bool {
+	p, split := s.Generation(seat.Generation)
+	return seat.Mode == Shared && split && slices.Contains(p.Nodes, seat.Node)
+}
+
+// admitting are the acts that it amounts to when a token takes part in a slot.
+func (s *State) admitting(slot Slot, seat Seat) []string {
+	return append(s.joining(slot, seat), slot.departures(seat)...)
+}
+
+// creation reports whether a node is creating a token in a slot, and under which policies others have approved that.
+func (s *State) creation(label, node string) (passed []string, begun bool) {
+	for _, act := range s.Acts {
+		if act.Act == slotCreate && act.Node == node && act.Object == "slot/"+label {
+			passed, begun = append(passed, act.Passed.Items()...), true
+		}
+	}
+	return passed, begun
 }
 
 // heldByPeople reports whether people have the code of some of these tokens.
@@ -50,17 +71,15 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	if others := without(slot.Seats, seat.Node); len(others) > 0 && slot.Partition.restricted() && (m.Actor.Kind == ByNode || slot.Refuses(m.Actor) != nil) {
 		return true
 	}
-	var passed []string
-	for _, act := range s.Acts {
-		if act.Act == slotCreate && act.Node == m.Node && act.Object == "slot/"+slot.Label {
-			passed = append(passed, act.Passed.Items()...)
-		}
+	if slot.awaitsCustodians(seat) {
+		return true
 	}
-	for _, act := range s.joining(slot, seat) {
+	passed, _ := s.creation(slot.Label, m.Node)
+	for _, act := range s.admitting(slot, seat) {
 		if slices.Contains(passed, act) {
 			continue
 		}
-		if s.CoveredAct(act) || act == slotSetMode && Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil {
+		if s.CoveredAct(act) || (act == slotSetMode || act == seatLevel) && Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil {
 			return true
 		}
 	}
@@ -96,6 +115,7 @@ func (c *AdmitSeat) apply(s *State, _ Meta) error {
 	case !seat.Waits:
 		return refuse("takes-part", c.Node, c.Slot)
 	}
+	slot.fill(c.Node)
 	seat.Waits = false
 	s.putSeat(slot, seat)
 	return nil

@@ -53,7 +53,8 @@ func (s *State) CheckRestore(slot, source string, level int, to string) error {
 
 func (s *State) backedUp(slot, source string, level int) int {
 	if level == 0 {
-		return s.Slots[slot].Seats[source].Level
+		lost, _ := s.Slots[slot].vacancyOf(source)
+		return max(s.Slots[slot].Seats[source].Level, lost.Level)
 	}
 	return level
 }

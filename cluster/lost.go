@@ -1,9 +1,6 @@
 package cluster
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // A LostSlot is a slot as the lost cluster had it. Mode, Level and Module are those of the token that the restored node had or
 // is to get.
@@ -22,45 +19,15 @@ type LostKey struct {
 	Bound bool   `json:"bound,omitempty"` // no node could take it out of its HSM
 }
 
-// A Vacancy is a token that a slot lost in a restore, until a new token takes its place and its guards.
-type Vacancy struct {
-	Node   string `json:"node"`
-	Module string `json:"module"`
-	Mode   string `json:"mode"`
-	Level  int    `json:"level,omitempty"`
-}
-
-func (s Seat) vacancy() Vacancy {
-	return Vacancy{Node: s.Node, Module: s.Module, Mode: s.Mode, Level: s.Level}
-}
-
-// strictness orders modes by how many people it takes to open a token.
-func strictness(mode string) int { return slices.Index([]string{Generated, Manual, Shared}, mode) }
-
-// Vacancy returns the place that a new token of a node takes: the one of the lost node of that name, or else the best guarded one.
-func (s Slot) Vacancy(node string) (Vacancy, bool) {
-	if _, seated := s.Seats[node]; seated || len(s.Vacant) == 0 {
-		return Vacancy{}, false
-	}
-	if at := slices.IndexFunc(s.Vacant, func(v Vacancy) bool { return v.Node == node }); at >= 0 {
-		return s.Vacant[at], true
-	}
-	return slices.MaxFunc(s.Vacant, func(a, b Vacancy) int {
-		return cmp.Or(cmp.Compare(strictness(a.Mode), strictness(b.Mode)), cmp.Compare(a.Level, b.Level))
-	}), true
-}
-
 // remember keeps in s, which is being restored on one node, what the lost cluster had.
 func (s *State) remember(lost *State, node string) {
 	after := s.Backup.After
 	after.Nodes = sorted(lost.Nodes)
 	for _, label := range sorted(lost.Slots) {
-		old, slot := lost.Slots[label], s.Slots[label]
-		slot.Vacant = slices.Clone(old.Vacant) // the backup may be of a cluster whose own restore was not finished
-		for _, name := range sorted(old.Seats) {
-			if _, stays := slot.Seats[name]; !stays {
-				slot.Vacant = append(slot.Vacant, old.Seats[name].vacancy())
-			}
+		slot := s.Slots[label]
+		vacated := lost.Slots[label].vacated(func(name string) bool { _, stays := slot.Seats[name]; return !stays })
+		if slot.Vacant = vacated.Vacant; len(slot.Seats) == 0 {
+			slot.Custody = vacated.Custody
 		}
 		s.Slots = with(s.Slots, label, slot)
 		here, vacant := slot.Vacancy(node)
@@ -91,9 +58,7 @@ func (s *State) lostKeys(label string) map[string]LostKey {
 			if !seen {
 				k = LostKey{Label: h.Label, Bound: true}
 			}
-			if k.Use != UseCA && h.Use != "" {
-				k.Use = h.Use
-			}
+			k.Use = stricterUse(k.Use, h.Use)
 			k.Bound = k.Bound && (!h.Extractable || h.Obstacle != "")
 			keys[fp] = k
 		}
@@ -115,6 +80,26 @@ func (s *State) lostSlot(label string) LostSlot {
 		return LostSlot{}
 	}
 	return s.Backup.After.Slots[label]
+}
+
+// formerUse is the purpose of a key that no node knows: as the backup says from which it is being restored, or as the lost cluster
+// had it. Empty: neither UseCA nor UseOCSP.
+func (s *State) formerUse(label, fp string) string {
+	use := s.lostSlot(label).Keys[fp].Use
+	for _, p := range s.Packages {
+		if p.Backup != nil && p.Slot == label {
+			use = stricterUse(use, p.Backup.Uses[fp])
+		}
+	}
+	return use
+}
+
+// stricterUse chooses between two words on the purpose of a key: a CA on one of them is enough.
+func stricterUse(a, b string) string {
+	if a == UseCA || b == "" {
+		return a
+	}
+	return b
 }
 
 // knowsKey reports whether some node has a key in a slot, or remembers that it was removed.

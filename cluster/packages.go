@@ -40,6 +40,8 @@ type FromBackup struct {
 	Level     int      `json:"level,omitempty"`     // security level of the token that they were on; 0: nobody had said
 
 	Escrow bool `json:"escrow,omitempty"` // the key is from escrow, and ID is the act that was approved
+
+	Uses map[string]string `json:"uses,omitempty" since:"4"` // by fingerprint: UseCA or UseOCSP, for the keys that have such a purpose
 }
 
 // Refusal is a node's word that it does not take a package, or cannot get it.
@@ -114,6 +116,11 @@ func (c *RecordPackage) validate() error {
 	if b := p.Backup; b != nil {
 		if err := check(checkToken("backup id", b.ID), checkName("node", b.Node), checkInstant("the backup", b.Made), checkRange("security level", b.Level, 0, LevelHighest)); err != nil {
 			return err
+		}
+		for fp, use := range b.Uses {
+			if err := check(checkToken("key fingerprint", fp), checkOneOf("use of a key", use, UseCA, UseOCSP)); err != nil {
+				return err
+			}
 		}
 		for _, fp := range b.Destroyed {
 			if err := checkToken("key fingerprint", fp); err != nil {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -113,23 +114,19 @@ func (s *State) KeyKind(slot, fingerprint string) string {
 	if _, master := s.Escrow.Masters[fingerprint]; master {
 		return UseEscrow
 	}
-	if use := s.lostSlot(slot).Keys[fingerprint].Use; use != "" && !s.knowsKey(slot, fingerprint) {
-		return use
-	}
-	kind := UseOther
+	use, known := "", false
 	for _, held := range s.Keys[slot] {
 		k, there := held.Keys[fingerprint]
+		gone, was := held.Gone[fingerprint]
 		if !there {
-			k = held.Gone[fingerprint].Key
+			k = gone.Key
 		}
-		switch k.Use {
-		case UseCA:
-			return UseCA
-		case UseOCSP:
-			kind = UseOCSP
-		}
+		use, known = stricterUse(use, k.Use), known || there || was
 	}
-	return kind
+	if !known {
+		use = s.formerUse(slot, fingerprint)
+	}
+	return cmp.Or(use, UseOther)
 }
 
 // SetPartition says what a slot is called, what it is for and which accounts use it.

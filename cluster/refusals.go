@@ -145,6 +145,8 @@ var refusals = map[string]refusal{
 	"token-elsewhere":        {Conflict, "the token with the serial number %s is already in slot %q"},
 	"generation-gone":        {Conflict, "slot %q has no shared code of generation %s any more"},
 	"outside":                {Conflict, "%s does not take part in slot %q yet, since people guard its keys: a security officer has to let it take part first"},
+	"mode-before-restore":    {Denied, "slot %[1]q was in %[2]s mode before the restore: create it in %[2]s mode. Only a security officer can choose another mode"},
+	"shared-before-restore":  {Denied, "custodians shared the code of slot %q before the restore: create it in manual mode, and they take it over. Only a security officer can choose another mode"},
 	"takes-part":             {Conflict, "node %q already takes part in slot %q"},
 	"level-lower":            {Conflict, "keys of slot %q are not copied from %s (security level %s) to %s (security level %s): keys never go to a lower level"},
 	"level-missing":          {Conflict, "keys of slot %q are not copied from %s (security level %s) to %s, whose token has no security level yet: a security officer has to set it first"},
@@ -213,6 +215,8 @@ var refusals = map[string]refusal{
 	"signing-past":       {Invalid, "%s is in the past: choose a later end"},
 	"signing-long":       {Invalid, "a signing client is valid for at most %s years"},
 	"signing-full":       {Full, "there are %s signing clients, which is the maximum: revoke one first"},
+	"signing-active":     {Conflict, "the signing client %q is not suspended"},
+	"signing-expired":    {Expired, "the signing client %q expired on %s: revoke it, and add a new one"},
 	"no-signing-client":  {NotFound, "there is no signing client %q in this slot: it may have been revoked already"},
 
 	// Packages and receipts.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"time"
@@ -35,8 +36,11 @@ type Restoring struct {
 	Open       []string // accounts whose owners have proved their passwords
 }
 
-// actRestored is what the trail calls it.
-const actRestored = "cluster.restore"
+// What the trail calls a restore, and the creation of a backup.
+const (
+	actRestored  = "cluster.restore"
+	backupCreate = "backup.create"
+)
 
 // ReadBackup reads the State in a backup.
 func ReadBackup(from io.Reader) (*State, error) { return decodeState(from) }
@@ -76,15 +80,16 @@ func Restore(cfg Config, s *State, r Restoring, actor Actor) (*State, error) {
 
 // restored is the State with which the new node begins.
 func (s *State) restored(r Restoring, m Meta) (*State, error) {
+	if err := s.CheckRestorers(r.Open); err != nil {
+		return nil, err
+	}
 	next := *s
 	next.Index++
+	next.endActs(r.From, m)
 	if err := next.goOn(r, m); err != nil {
 		return nil, err
 	}
-	closed, err := next.closeAccounts(r.Open)
-	if err != nil {
-		return nil, err
-	}
+	closed := next.closeAccounts(r.Open)
 	next.Backup.After = &Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
 	if next.Protocol() >= protocolRestore { // that of the restored node, however old the backup is
 		next.Backup.After.NewOwner = r.Owner != nil
@@ -145,42 +150,34 @@ func (s *State) goOn(r Restoring, m Meta) error {
 	return nil
 }
 
-// CheckRestorers refuses what Restore would refuse about the people who restore.
-func (s *State) CheckRestorers(open []string) error {
-	next := *s
-	_, err := next.closeAccounts(open)
-	return err
+// endActs ends the acts that were under way when node from created the backup. One of them is that of creating it.
+func (s *State) endActs(from string, m Meta) {
+	for _, id := range sorted(s.Acts) {
+		act := s.Acts[id]
+		e := Entry{Act: act.Act, Object: act.Object, ActID: id, Result: Failed, Detail: "it was under way on node " + act.Node + " when the backup was created; the restored cluster does not have its result"}
+		if act.Act == backupCreate && act.Node == from {
+			e.Result, e.Detail = Done, "the backup from which the cluster was restored"
+		}
+		s.record(m, e)
+	}
+	s.Acts = nil
 }
 
-// closeAccounts closes all accounts but those of people who have proved who they are, and returns which. Whoever was removed
-// since the backup was created must not come back with it.
-func (s *State) closeAccounts(open []string) (closed []string, err error) {
+// closeAccounts disables all accounts but those of people who have proved who they are, and returns which. Somebody who was removed
+// after the backup was created must not come back with it.
+func (s *State) closeAccounts(open []string) (closed []string) {
 	closed = []string{}
+	s.Accounts = maps.Clone(s.Accounts)
 	for _, name := range sorted(s.Accounts) {
 		a := s.Accounts[name]
 		switch {
-		case slices.Contains(open, name) && a.Disabled:
-			return nil, errorf(Denied, "the account %q was disabled when the backup was created", name)
 		case slices.Contains(open, name):
 			a.Locks = nil
-		case a.Disabled:
-			continue
-		default:
+		case !a.Disabled:
 			a.Disabled, a.Version = true, s.Index
 			closed = append(closed, name)
 		}
-		s.Accounts = with(s.Accounts, name, a)
+		s.Accounts[name] = a
 	}
-	for _, name := range open {
-		if _, there := s.Accounts[name]; !there {
-			return nil, errorf(NotFound, "there is no account %q in the backup", name)
-		}
-	}
-	if len(s.holders(SecurityOfficer)) == 0 {
-		return nil, errorf(Denied, "it takes the password of a security officer to restore: nobody else could open the other accounts")
-	}
-	if p, ok := s.Policies[accountPut]; ok && !s.changeable(p) {
-		return nil, errorf(Denied, "the policy on accounts needs %s by %s, besides a security officer who asks: these people have to restore together, or nobody could open the other accounts", plural(p.Needs, "approval"), p.Role)
-	}
-	return closed, nil
+	return closed
 }

@@ -112,14 +112,8 @@ func (c *AddSigningClient) validate() error {
 
 func (c *AddSigningClient) apply(s *State, m Meta) error {
 	p := c.Client
-	slot, err := s.slot(p.Slot)
-	if err != nil {
+	if err := s.mayLetSign(p, m.Actor); err != nil {
 		return err
-	}
-	for _, kind := range p.Uses {
-		if err := slot.Refuses(m.Actor, UsesOfKey(kind)...); err != nil {
-			return err
-		}
 	}
 	_, taken := s.SigningClients[p.Name]
 	other, used := s.ClientWith(p.Token + p.Certificate)
@@ -135,8 +129,60 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 	case len(s.SigningClients) >= maxClients:
 		return refuse("signing-full", len(s.SigningClients))
 	}
-	p.Created, p.By, p.Signed = m.Time, m.Actor.String(), nil
+	p.Created, p.By, p.Signed, p.Suspended = m.Time, m.Actor.String(), nil, false
 	s.SigningClients = with(s.SigningClients, p.Name, p)
+	return nil
+}
+
+// mayLetSign refuses a program for keys that its slot is not for.
+func (s *State) mayLetSign(p SigningClient, actor Actor) error {
+	slot, err := s.slot(p.Slot)
+	if err != nil {
+		return err
+	}
+	for _, kind := range p.Uses {
+		if err := slot.Refuses(actor, UsesOfKey(kind)...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ResumeSigningClient lets a program sign again that a restore has suspended. It takes what adding the program takes.
+type ResumeSigningClient struct {
+	Name string `json:"name"`
+	Slot string `json:"slot"` // of the client: a role for it is enough
+}
+
+func (c *ResumeSigningClient) slot() string { return c.Slot }
+func (c *ResumeSigningClient) Kind() string { return "signing.resume" }
+
+func (c *ResumeSigningClient) describe() (string, string) {
+	return "signing-client/" + c.Name, "signs with keys of slot " + c.Slot + " again, with the credential that it had before the restore"
+}
+
+func (c *ResumeSigningClient) validate() error {
+	return check(checkName("name of the signing client", c.Name), checkLabel(c.Slot))
+}
+
+// allowed refuses before policies are asked, so that nobody approves in vain.
+func (c *ResumeSigningClient) allowed(s *State, m Meta) error {
+	p, ok := s.SigningClients[c.Name]
+	switch {
+	case !ok || p.Slot != c.Slot:
+		return refuse("no-signing-client", c.Name)
+	case !p.Suspended:
+		return refuse("signing-active", c.Name)
+	case !m.Time.Before(p.Until):
+		return refuse("signing-expired", c.Name, p.Until.UTC().Format(time.DateOnly))
+	}
+	return s.mayLetSign(p, m.Actor)
+}
+
+func (c *ResumeSigningClient) apply(s *State, _ Meta) error {
+	p := s.SigningClients[c.Name]
+	p.Suspended = false
+	s.SigningClients = with(s.SigningClients, c.Name, p)
 	return nil
 }
 

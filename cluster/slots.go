@@ -153,14 +153,19 @@ func (c *PutSeat) apply(s *State, m Meta) error {
 	} else if !ok {
 		s.comesBack(c.Slot, m.Node, seat.Serial)
 	}
+	seat.Level = 0
+	if old := slot.Seats[m.Node]; old.Serial == seat.Serial {
+		seat.Level = old.Level
+	} else {
+		s.succeed(&slot, &seat)
+	}
 	if old, ok := slot.Seats[m.Node]; !ok || old.Serial != seat.Serial || old.Waits {
 		seat.Waits = s.mustWait(slot, seat, m)
 	} else {
 		seat.Waits = false
 	}
-	seat.Level = 0
-	if old := slot.Seats[m.Node]; old.Serial == seat.Serial {
-		seat.Level = old.Level
+	if !seat.Waits {
+		slot.fill(m.Node)
 	}
 	if seat.Mode != Shared && slot.Seats[m.Node].Mode == Shared {
 		slot.leaves(m.Node)

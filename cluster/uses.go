@@ -80,7 +80,11 @@ func (s *State) kindsIn(cmd Command) []string {
 	case *RestoreKeys:
 		return s.KindsOf(c.Slot, c.Keys)
 	case *RecordPackage:
-		return s.KindsOf(c.Package.Slot, c.Package.Keys)
+		recorded := *s // a package from a backup says what its keys are for
+		if c.Package.Backup != nil {
+			recorded.Packages = with(s.Packages, c.Package.ID, c.Package)
+		}
+		return recorded.KindsOf(c.Package.Slot, c.Package.Keys)
 	}
 	return KeyKinds()
 }

@@ -10,7 +10,7 @@ import (
 const slotRules = `
 	creates   key.create
 	brings    key.import
-	works     certificate.issue certificate.request certificate.import sync.build sync.import sync.release package.record keys.restore backup.restore signing.add
+	works     certificate.issue certificate.request certificate.import sync.build sync.import sync.release package.record keys.restore backup.restore signing.add signing.resume
 	accounts  key.rename key.remove-here key.destroy key.accept key.report-again keys.keep deletions.confirm slot.sync slot.create seat.remove slot.change-code receipt.bring backup.open module.reload slot.test signing.revoke escrow.put escrow.take
 	escrows   escrow.create escrow.master
 
@@ -90,6 +90,7 @@ func slotOps(kind string) map[string]Command {
 	ops["slot.sync"] = &SetSync{Slot: "rootca", Sync: SyncPolicy{Mode: Automatic}}
 	ops["seat.remove, the older way"] = &RemoveSeat{Slot: "rootca", Node: "node1"}
 	ops["signing.add"] = &AddSigningClient{Client: SigningClient{Name: "shop", Slot: "rootca", Uses: []string{kind}, Token: testInvite(1), Until: epoch.AddDate(0, 1, 0), PerMinute: 1}}
+	ops["signing.resume"] = &ResumeSigningClient{Name: "old-" + kind, Slot: "rootca"}
 	ops["signing.revoke"] = &RevokeSigningClient{Name: "shop", Slot: "rootca"}
 	ops["escrow.master"] = &AddMaster{Key: "key-" + kind, Slot: "rootca", Label: "master", Public: masterPoint}
 	escrowed := testEscrowed("key-"+kind, "key-ca")
@@ -122,6 +123,9 @@ func TestSlotsAreObeyed(t *testing.T) {
 		step{"node2", anna, &PutSeat{Slot: "rootca", Seat: testSeat("200")}}, step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}},
 		step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}}, step{"node2", daemon2, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
 		step{"node2", daemon2, &ReportKeys{Slot: "rootca", Remove: []string{"key-ca", "key-ocsp", "key-other"}, Complete: true}})
+	for _, kind := range KeyKinds() {
+		suspend(base, "old-"+kind, "rootca", kind)
+	}
 	allowed := [][]string{{}, Uses()}
 	for _, use := range Uses() {
 		allowed = append(allowed, []string{use})

@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Modes and levels belong to tokens, and a restore loses tokens. Each leaves a vacancy in its slot. The token that fills it gets its
+// guards; other guards take what changing them takes.
+
+// A Vacancy is a token that a slot lost in a restore, until a new token takes its place.
+type Vacancy struct {
+	Node   string `json:"node"`
+	Module string `json:"module"`
+	Mode   string `json:"mode"`
+	Kept   bool   `json:"kept,omitempty"` // see CodeFacts
+	Level  int    `json:"level,omitempty"`
+}
+
+func (s Seat) vacancy() Vacancy {
+	return Vacancy{Node: s.Node, Module: s.Module, Mode: s.Mode, Kept: s.Kept, Level: s.Level}
+}
+
+// vacated returns the slot without tokens. Those of the nodes that are gone leave vacancies, besides any from an earlier restore.
+// The custodians stay, for the tokens that are to come.
+func (s Slot) vacated(gone func(node string) bool) Slot {
+	s.Vacant = slices.Clone(s.Vacant)
+	for _, name := range sorted(s.Seats) {
+		if seat := s.Seats[name]; gone(name) && !seat.Waits { // nobody has agreed to the guards of one that waits
+			s.Vacant = append(s.Vacant, seat.vacancy())
+		}
+	}
+	p, split := s.Newest()
+	s.Seats, s.Custody = nil, nil
+	if split && slices.ContainsFunc(s.Vacant, func(v Vacancy) bool { return v.Mode == Shared }) {
+		p.Nodes = []string{}
+		s.Custody = []Split{p}
+	}
+	return s
+}
+
+// strictness orders tokens by how many people it takes to open them.
+func (v Vacancy) strictness() int {
+	if v.Mode == Manual && v.Kept {
+		return 0
+	}
+	return slices.Index([]string{Generated, Manual, Shared}, v.Mode)
+}
+
+// Vacancy returns the place that a new token of a node takes: that of the lost node with its name, or else the best guarded one.
+// A token that waits has not taken it yet.
+func (s Slot) Vacancy(node string) (Vacancy, bool) {
+	if seat, seated := s.Seats[node]; seated && !seat.Waits || len(s.Vacant) == 0 {
+		return Vacancy{}, false
+	}
+	if v, own := s.vacancyOf(node); own {
+		return v, true
+	}
+	return slices.MaxFunc(s.Vacant, func(a, b Vacancy) int {
+		return cmp.Or(cmp.Compare(a.strictness(), b.strictness()), cmp.Compare(a.Level, b.Level))
+	}), true
+}
+
+// vacancyOf returns the place that a lost node has left.
+func (s Slot) vacancyOf(node string) (Vacancy, bool) {
+	if at := slices.IndexFunc(s.Vacant, func(v Vacancy) bool { return v.Node == node }); at >= 0 {
+		return s.Vacant[at], true
+	}
+	return Vacancy{}, false
+}
+
+// fill ends the vacancy that the token of a node takes, if there is one.
+func (s *Slot) fill(node string) {
+	v, vacant := s.Vacancy(node)
+	if !vacant {
+		return
+	}
+	at := slices.Index(s.Vacant, v)
+	s.Vacant = slices.Concat(s.Vacant[:at], s.Vacant[at+1:])
+}
+
+// succeed gives a new token what the lost one had: its level, if root has given the module the same name, and its custodians.
+func (s *State) succeed(slot *Slot, seat *Seat) {
+	v, vacant := slot.Vacancy(seat.Node)
+	if !vacant {
+		return
+	}
+	if seat.Module == v.Module {
+		seat.Level = v.Level
+	}
+	p, split := slot.Newest()
+	_, created := s.creation(slot.Label, seat.Node) // else a node could get at the secret without passing any policy
+	if v.Mode == Shared && seat.Mode == Manual && !seat.Kept && split && created && !slices.Contains(p.Nodes, seat.Node) {
+		p.Nodes = slices.Sorted(slices.Values(append(slices.Clone(p.Nodes), seat.Node)))
+		slot.Custody = append(slices.Clone(slot.Custody[:len(slot.Custody)-1]), p)
+	}
+}
+
+// modeChange are the acts that another mode amounts to.
+func modeChange() []string { return []string{slotSetMode, slotChangeCode} }
+
+// departures are the acts that a token amounts to because it is not guarded like the one whose place it takes.
+func (s Slot) departures(seat Seat) (acts []string) {
+	v, vacant := s.Vacancy(seat.Node)
+	if !vacant {
+		return nil
+	}
+	if !s.shares(seat) && (seat.Mode != v.Mode || seat.Mode == Shared || seat.Kept && !v.Kept) {
+		acts = modeChange()
+	}
+	if lowers(v.Level, seat.Level) || lowers(v.Level, LevelSoftware) && seat.Software {
+		acts = append(acts, seatLevel)
+	}
+	return acts
+}
+
+// changesMode reports whether a token that a node creates in a mode departs from the one whose place it takes. Manual mode is
+// the way to shared mode: such a token waits for its custodians.
+func (s Slot) changesMode(node, mode string) bool {
+	v, vacant := s.Vacancy(node)
+	return vacant && mode != v.Mode && (v.Mode != Shared || mode != Manual)
+}
+
+// awaitsCustodians reports whether a token is on its way to the shared mode of the one whose place it takes.
+func (s Slot) awaitsCustodians(seat Seat) bool {
+	v, _ := s.Vacancy(seat.Node)
+	return v.Mode == Shared && seat.Mode == Manual
+}
+
+// mayCreate refuses another mode than the lost token had to those who do not decide about codes.
+func (s *State) mayCreate(c *BeginAct, m Meta) error {
+	slot := s.Slots[c.Slot]
+	if !slot.changesMode(m.Node, c.Mode) || Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil {
+		return nil
+	}
+	v, _ := slot.Vacancy(m.Node)
+	if v.Mode == Shared {
+		return refuse("shared-before-restore", c.Slot)
+	}
+	return refuse("mode-before-restore", c.Slot, v.Mode)
+}
