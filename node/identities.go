@@ -68,12 +68,14 @@ type Identities struct {
 
 // Identities tells of all nodes, as this one sees them.
 func (m *Member) Identities() Identities {
-	return identities(m.State(), m.Identity.Owners(), m.Peers.Seen, m.node.cfg.Now())
+	owners := m.Identity.Owners() // first, so that the state is not older
+	s := m.State()
+	return identities(s, ownersShown(s.Cluster, owners), m.Peers.Seen, m.node.cfg.Now())
 }
 
 func identities(s *cluster.State, owners []*x509.Certificate, seen func(string) acts.Seen, now time.Time) Identities {
 	list := Identities{Cluster: s.Cluster.Name, Owner: describeCertificate(owners[0], owners[0], now), Nodes: []NodeIdentity{}, Edges: []coverage.TrustEdge{}}
-	if len(owners) > 1 && s.Cluster.Next != nil {
+	if len(owners) > 1 {
 		next := describeCertificate(owners[1], owners[1], now)
 		list.Next, list.Awaited = &next, s.Awaited()
 	}

@@ -46,6 +46,18 @@ func (id *Identity) OwnersEver(s *cluster.State) []*x509.Certificate {
 	return owners
 }
 
+// ownersShown returns the recorded owner and, during a change, the next one. The record follows the state a moment later:
+// a change has begun once the state has it, and has ended once the record has.
+func ownersShown(c cluster.Info, recorded []*x509.Certificate) []*x509.Certificate {
+	if len(recorded) > 1 && bytes.Equal(c.Owner, recorded[1].Raw) {
+		return recorded
+	}
+	if next, err := x509.ParseCertificate(c.Next); err == nil {
+		return []*x509.Certificate{recorded[0], next}
+	}
+	return recorded[:1]
+}
+
 // followOwner keeps in the node's own record who the owner is, so that the node knows it from its start on. A state
 // that is behind what is recorded, as after a start, changes nothing.
 func (id *Identity) followOwner(ctx context.Context, c cluster.Info) error {

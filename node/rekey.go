@@ -33,9 +33,7 @@ const drainTime = 30 * time.Second
 // ReplaceIdentityKey gives this node another identity key, certified as RenewIdentity says: pic is for the key of
 // NewKeyRequest. What the old key has signed stays good; the key itself is destroyed.
 func (m *Member) ReplaceIdentityKey(ctx context.Context, actor cluster.Actor, pic *x509.Certificate) error {
-	return m.host.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: rekeyAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
-		m.Identity.renewing.Lock()
-		defer m.Identity.renewing.Unlock()
+	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: rekeyAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
 		key, err := m.Identity.nextKey(ctx)
 		if err != nil {
 			return err
@@ -60,9 +58,7 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, actor cluster.Actor, pi
 // NewKeyRequest makes the identity key that is to replace the present one, unless it is there, and asks for a
 // certificate for it.
 func (m *Member) NewKeyRequest(ctx context.Context, actor cluster.Actor) (r *x509.CertificateRequest, err error) {
-	err = m.host.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "identity.request", Object: "node/" + m.Name(), Detail: "a new identity key"}, func() error {
-		m.Identity.renewing.Lock()
-		defer m.Identity.renewing.Unlock()
+	err = m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "identity.request", Object: "node/" + m.Name(), Detail: "a new identity key"}, func() error {
 		key, err := m.Identity.nextKey(ctx)
 		if err == nil {
 			r, err = m.renewal.request(key)
@@ -266,7 +262,7 @@ type keysSeen struct {
 // followKeys does this node's part when keys are replaced, as soon as the state says so.
 func (rn *renewal) followKeys(ctx context.Context) {
 	var seen keysSeen
-	known := map[string]string{}
+	known := map[string]admitted{}
 	for {
 		s, changed := rn.m.Cluster.Watch()
 		n := s.Nodes[rn.m.Name()]
@@ -295,14 +291,19 @@ func (rn *renewal) followKeys(ctx context.Context) {
 	}
 }
 
-// otherKeys tells whether a node has another identity key than was known, and whether one is no member any more. It
-// notes what it found.
-func otherKeys(known map[string]string, nodes map[string]cluster.Node) (other, gone bool) {
+// admitted is which identity keys of a node are accepted: the registered one, and while it changes the one before.
+type admitted struct {
+	key      string
+	changing bool
+}
+
+// otherKeys reports whether other keys of a node are admitted than was known, and whether a node is no longer a member. It
+// updates known. The end of a change counts, too: connections that were made during it may be to the old key.
+func otherKeys(known map[string]admitted, nodes map[string]cluster.Node) (other, gone bool) {
 	for name, n := range nodes {
-		if known[name] != n.Key {
-			other = other || known[name] != ""
-			known[name] = n.Key
-		}
+		was, ok := known[name]
+		known[name] = admitted{n.Key, n.Changing}
+		other = other || ok && was != known[name]
 	}
 	for name := range known {
 		if _, member := nodes[name]; !member {

@@ -21,6 +21,19 @@ import (
 // A renewal replaces the identity key of this node, its certificate, or the owner of the cluster.
 type renewal struct{ m *Member }
 
+// do runs an act that changes keys or certificates, and holds renewing meanwhile. The node's record first catches up with a
+// change of the owner that has just ended, which would otherwise overwrite what the act does.
+func (rn *renewal) do(ctx context.Context, act acts.Act, f func() error) error {
+	return rn.m.host.Acts.Do(ctx, act, func() error {
+		rn.m.Identity.renewing.Lock()
+		defer rn.m.Identity.renewing.Unlock()
+		if err := rn.m.Identity.followOwner(ctx, rn.m.State().Cluster); err != nil {
+			return err
+		}
+		return f()
+	})
+}
+
 // An identity certificate ends some day. Renewing gives the same key another one, so nothing that the key has
 // signed and nobody who trusts the node has to change.
 
@@ -53,9 +66,7 @@ func (m *Member) RenewIdentity(ctx context.Context, actor cluster.Actor, pic *x5
 	if err := m.renewal.checkBelieved(); err != nil {
 		return err
 	}
-	return m.host.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
-		m.Identity.renewing.Lock()
-		defer m.Identity.renewing.Unlock()
+	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
 		pik, err := m.Identity.Signer()
 		if err != nil {
 			return err
@@ -154,7 +165,7 @@ func (rn *renewal) recertified(ctx context.Context, key crypto.Signer) (*x509.Ce
 	}
 	var a certifyAnswer
 	if err := rn.m.Peers.Post(ctx, holder, renewPath, certifyRequest{Request: r.Raw}, &a); err != nil {
-		return nil, err
+		return nil, acts.Refuse("the node with the owner key did not answer, so nothing was replaced: try again (%w)", err)
 	}
 	if a.Error != "" {
 		return nil, acts.Refuse("node %s cannot certify this node: %s", holder, a.Error)

@@ -35,9 +35,7 @@ func (m *Member) ReplaceOwner(ctx context.Context, actor cluster.Actor, poc *x50
 	if poc != nil {
 		how = "brought, SHA-256 " + identity.Fingerprint(poc)
 	}
-	return m.host.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: ownerAct, Object: "cluster/" + m.State().Cluster.ID, Detail: how}, func() (err error) {
-		m.Identity.renewing.Lock()
-		defer m.Identity.renewing.Unlock()
+	return m.renewal.do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: ownerAct, Object: "cluster/" + m.State().Cluster.ID, Detail: how}, func() (err error) {
 		if poc == nil {
 			if poc, err = m.Identity.makeOwner(ctx); err != nil {
 				return err

@@ -42,6 +42,6 @@ const (
 	// maxProved bounds the certificate chains that are remembered as proved: several for each node.
 	maxProved = 1000
 
-	// recheckInterval is how long a connection can outlive its certificate or its node's membership.
-	recheckInterval = time.Minute
+	// recheckInterval is half of how long a connection can outlive its certificate or its node's membership.
+	recheckInterval = 30 * time.Second
 )

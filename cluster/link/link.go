@@ -162,11 +162,12 @@ func (l *Link) Close() error {
 // conn is a connection that Close and Recheck know.
 type conn struct {
 	net.Conn
-	peer  peer   // zero for a joining node, and for this node itself
-	own   string // KeyHash of the identity that this node showed for requests to another; under link.mu
-	link  *Link
-	after func() // runs once, when the connection is closed
-	once  sync.Once
+	peer   peer   // zero for a joining node, and for this node itself
+	own    string // KeyHash of the identity that this node showed for requests to another; under link.mu
+	spared bool   // by recheck; under link.mu
+	link   *Link
+	after  func() // runs once, when the connection is closed
+	once   sync.Once
 }
 
 // track makes the link responsible for nc.
@@ -224,17 +225,39 @@ func (l *Link) Outdated(key string) (n int) {
 }
 
 // Recheck closes every connection to a node that is not admitted any more, or whose certificate has
-// expired. The link does so every minute; after a node was removed there is a reason to do so at once.
-func (l *Link) Recheck() {
+// expired. The link does so within a minute; after a node was removed there is a reason to do so at once.
+func (l *Link) Recheck() { l.recheck(false) }
+
+// recheck with patience keeps a connection for this node's requests until the next call, and gives it no new request. The
+// other node may have replaced its key during a request, and cannot wait for that as it does for its own.
+func (l *Link) recheck(patience bool) {
+	spared := false
 	for _, c := range l.open() {
 		if c.peer.node == "" {
 			continue
 		}
-		if err := l.stillGood(c.peer); err != nil {
+		err := l.stillGood(c.peer)
+		switch {
+		case err == nil:
+		case patience && l.spare(c):
+			spared = true
+		default:
 			l.log.Info("a connection between nodes is closed", "node", c.peer.node, "reason", err)
 			c.Close()
 		}
 	}
+	if spared {
+		l.Renew()
+	}
+}
+
+// spare reports whether a connection is for this node's requests and was not spared before.
+func (l *Link) spare(c *conn) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	first := c.own != "" && !c.spared
+	c.spared = true
+	return first
 }
 
 func (l *Link) stillGood(p peer) error {

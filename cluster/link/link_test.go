@@ -451,3 +451,24 @@ func TestGenerations(t *testing.T) {
 		t.Errorf("an open connection: %v", err)
 	}
 }
+
+// The periodic check lets a request end on a connection to a key that was just replaced, but gives it only one interval.
+func TestRecheckDuringRequest(t *testing.T) {
+	for checks, survives := range map[int]bool{1: true, 2: false} {
+		f := newFabric(t)
+		node2 := f.link(t, "node2", f.Identity("node2").NewLeaf(t, "node2", nil))
+		f.serve(t, "node1", f.Identity("node1").NewLeaf(t, "node1", nil), http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			f.Move("node1", f.Owner.NewIdentity(t, "node1"))
+			for range checks {
+				node2.recheck(true)
+			}
+		}), nil)
+		if _, err := linktest.Get(node2.Client(), "https://node1/"); (err == nil) != survives {
+			t.Errorf("after %d checks: %v", checks, err)
+		}
+		_, err := linktest.Get(node2.Client(), "https://node1/")
+		if _, refused := errors.AsType[*DialError](err); !refused {
+			t.Errorf("after %d checks, the next request to the replaced key: %v", checks, err)
+		}
+	}
+}

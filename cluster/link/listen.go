@@ -185,7 +185,7 @@ func (l *Link) recheckNowAndThen() {
 	for {
 		select {
 		case <-tick.C:
-			l.Recheck()
+			l.recheck(true)
 		case <-l.ctx.Done():
 			return
 		}
