@@ -155,6 +155,7 @@ func TestDeliverFiles(t *testing.T) {
 		t.Error("the file of a generated slot is gone when the daemon is")
 	}
 	a.member(t, open(t, a.cfg))
+	nodetest.Eventually(t, "the generated slot is open again", func() bool { _, open := a.Slots.Opened("auto"); return open })
 	has("a code that people hold is not there after a start", hand, "")
 	has("the generated one is", auto, "auto")
 	if why := a.Apps.Waits("signer", "node1"); !strings.Contains(why, "slot by hand") {

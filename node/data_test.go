@@ -101,9 +101,11 @@ func dataTool(t *testing.T, m *Member, label string, args ...string) string {
 	for k, v := range module.Env {
 		cmd.Env = append(cmd.Env, k+"="+v)
 	}
+	var said strings.Builder
+	cmd.Stderr = &said
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("pkcs11-tool %v on %s: %v\n%s", args, m.Name(), err, out)
+		t.Fatalf("pkcs11-tool %v on %s: %v\n%s%s", args, m.Name(), err, &said, out)
 	}
 	return string(out)
 }
