@@ -147,7 +147,15 @@ func showLog(t testing.TB, whose, path string) {
 		t.Errorf("%s:\n%s", whose, b[i:min(len(b), i+8000)])
 	}
 	if t.Failed() {
-		t.Logf("the end of the log of %s:\n%s", whose, b[max(0, len(b)-4000):])
+		end := max(0, len(b)-4000)
+		end = bytes.LastIndexByte(b[:end], '\n') + 1
+		var referenced []byte // messages name only the reference of an internal error
+		for line := range bytes.Lines(b[:end]) {
+			if bytes.Contains(line, []byte(" reference=")) {
+				referenced = append(referenced, line...)
+			}
+		}
+		t.Logf("the end of the log of %s, after its earlier internal errors:\n%s%s", whose, referenced, b[end:])
 	}
 }
 

@@ -1,7 +1,7 @@
 // Testreport records runs of "go test -json" and sums them up. The Makefile uses it.
 //
 //	testreport run FILE COMMAND...   run the command, keep its events in FILE, and show packages and failures as they end
-//	testreport sum FILE...           list the slowest tests, the skipped ones and the failed ones, and count them
+//	testreport sum FILE...           list the slowest tests, the skipped ones and the failed ones with their messages, and count them
 //
 // Both exit with status 1 if anything failed.
 package main

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -33,8 +34,8 @@ func TestReport(t *testing.T) {
 		fails                  bool
 	}{
 		{"skips", "PASS", "sample TestSample/absent: no such device\n\n2 passed, 0 failed, 1 skipped\n", false},
-		{"fails", "two and two are five", "Failed:\n  sample TestSample\n\n0 passed, 1 failed, 0 skipped\n", true},
-		{"crashes", "last words", "Failed:\n  sample TestSample\n\n0 passed, 1 failed, 0 skipped\n", true},
+		{"fails", "two and two are five", ": two and two are five\n\n0 passed, 1 failed, 0 skipped\n", true},
+		{"crashes", "last words", ": last words\n\n0 passed, 1 failed, 0 skipped\n", true},
 	} {
 		file := filepath.Join(t.TempDir(), "events.json")
 		cmd := exec.Command("go", "tool", "test2json", "-p", "sample", os.Args[0], "-test.v=test2json", "-test.run=^TestSample$")
@@ -46,6 +47,25 @@ func TestReport(t *testing.T) {
 		if err := sum(&summary, []string{file}); (err != nil) != c.fails || !strings.HasSuffix(summary.String(), c.summary) {
 			t.Errorf("%s: sum: %v\n%s", c.sample, err, &summary)
 		}
+	}
+}
+
+// The summary has a test's own messages and the errors that they refer to, however much was logged around them.
+func TestFailure(t *testing.T) {
+	noise := strings.Repeat("        time=1 level=ERROR msg=\"internal error\" reference=AAAAAAAA\n", 100)
+	cause := `time=2 level=ERROR msg="internal error" reference=GRQYZEYO error=EOF`
+	parent := result{id: id{"p", "TestA"}, output: []string{"    a_test.go:9: the end of the log of node2:\n        cut off\n", noise, "        " + cause + "\n", noise, "--- FAIL: TestA\n"}}
+	child := result{id: id{"p", "TestA/b"}, output: []string{noise, "    a_test.go:1: under the reference ", "GRQYZEYO\n        two\n        three\n        four\n", noise}}
+	all := []result{child, parent}
+	if got, want := failure(child, all), []string{"a_test.go:1: under the reference GRQYZEYO", "  two", "  three", cause}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := failure(parent, all); len(got) > 0 {
+		t.Errorf("a test without messages has %q", got)
+	}
+	many := result{output: []string{strings.Repeat("    a_test.go:2: "+strings.Repeat("x", 5000)+"\n", 100), "panic: the last one\n"}}
+	if got := strings.Join(failure(many, nil), "\n"); len(got) > mostMessages*longestLine || !strings.HasSuffix(got, "panic: the last one") {
+		t.Errorf("many long messages: %s", got)
 	}
 }
 

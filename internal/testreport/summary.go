@@ -28,7 +28,9 @@ func summarize(out io.Writer, results []result) {
 	slices.SortStableFunc(timed, func(a, b result) int { return cmp.Compare(b.seconds, a.seconds) })
 	list(out, "Slowest", timed[:min(slowest, len(timed))], func(r result) string { return fmt.Sprintf("%6.1f s  %s", r.seconds, r.id) })
 	list(out, "Skipped", by[skip], func(r result) string { return fmt.Sprintf("%s: %s", r.id, reason(r.output)) })
-	list(out, "Failed", by[fail], func(r result) string { return r.id.String() })
+	list(out, "Failed", by[fail], func(r result) string {
+		return strings.Join(append([]string{r.id.String()}, failure(r, results)...), "\n      ")
+	})
 	fmt.Fprintf(out, "\n%d passed, %d failed, %d skipped\n", len(by[pass]), len(by[fail]), len(by[skip]))
 }
 
