@@ -168,9 +168,6 @@ func TestDamaged(t *testing.T) {
 			t.Fatalf("a changed bit in byte %d of %d is not noticed", n, len(b))
 		}
 	}
-	if _, err := read(append(slices.Clone(b), make([]byte, block)...)); err == nil {
-		t.Error("a longer file is accepted")
-	}
 }
 
 // replaced has another part in the place of one of equal size.
@@ -222,11 +219,17 @@ func TestForeign(t *testing.T) {
 	if _, err := read(named.backup(t, public, "state", "codes")); err == nil {
 		t.Error("node2 can create a backup in the name of node1")
 	}
-	for name, file := range map[string]string{"it is not a tar": strings.Repeat("no backup ", 200), "is empty": "", "compressed": compressed(strings.Repeat(string(one), 2))} {
+	for name, file := range map[string]string{"it is not a tar": strings.Repeat("no backup ", 200), "is empty": "", "after its end": compressed(strings.Repeat(string(one), 2))} {
 		if _, err := read([]byte(file)); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+// start is where the only part of a kind begins in a backup.
+func start(t testing.TB, b []byte, kind string) int {
+	f := result(read(b))(t)
+	return bytes.Index(b, result(io.ReadAll(f.Raw(result(f.Manifest.Part(kind))(t))))(t))
 }
 
 // A part that changes between Read and Open is refused at its end.
@@ -235,7 +238,7 @@ func TestChangedMeanwhile(t *testing.T) {
 	b := newSource(t, "node1", code).backup(t, result(code.Public())(t), "state", "codes")
 	f := result(read(b))(t)
 	p := result(f.Manifest.Part(KindState))(t)
-	b[f.starts[p.Name]+p.Size-1] ^= 1
+	b[start(t, b, p.Name)+int(p.Size)-1] ^= 1
 	if in, err := f.Open(p, code); err == nil {
 		if _, err = io.ReadAll(in); err == nil {
 			t.Error("a part that changed is read")
@@ -296,9 +299,8 @@ func TestPublicTools(t *testing.T) {
 	if out, err := run(b); err != nil || !strings.Contains(out, want) {
 		t.Errorf("%v\n%s", err, out)
 	}
-	f := result(read(b))(t)
 	changed := slices.Clone(b)
-	changed[f.starts["state"]] ^= 1
+	changed[start(t, b, KindState)] ^= 1
 	if out, err := run(changed); err == nil {
 		t.Errorf("a damaged part passes\n%s", out)
 	}

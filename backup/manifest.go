@@ -18,7 +18,6 @@ const Format = "keyferry-backup-1"
 
 // Limits of what is read into memory.
 const (
-	maxReadme    = 64 << 10
 	maxManifest  = 4 << 20
 	maxSignature = 1 << 10
 	maxParts     = 1000

@@ -1,9 +1,8 @@
 package backup
 
 import (
-	"archive/tar"
 	"bytes"
-	"compress/gzip"
+	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
 	"crypto/x509"
@@ -11,7 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
+	"slices"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -23,74 +22,96 @@ type File struct {
 	Owner    *x509.Certificate
 	Identity *x509.Certificate
 
-	from   io.ReaderAt
-	starts map[string]int64 // by part
+	members map[string]member // by name
 }
 
 // ErrCutOff says that the end of a backup is missing.
 var ErrCutOff = errors.New("the file ends too early: it was not copied completely")
 
-var errNoTar = errors.New("this is not a backup of Keyferry: it is not a tar file")
+var errNoTar = errors.New("this is not a backup of Keyferry: it is not a tar or zip file")
 
-// Read checks a whole backup without opening anything in it: its form, all digests, the certificates as of the time when
-// it was created, and the signature. It needs no recovery code.
+// Read checks a whole backup without opening anything in it: all digests, the certificates as of the time when it was created, and
+// the signature. It needs no recovery code. The backup may have been packed again or compressed, as FORMAT.md describes.
 func Read(from io.ReaderAt, size int64) (*File, error) {
-	r := &reader{from: from, size: size}
-	text, at, err := r.text(readmeName, maxReadme)
+	u := newUnpacker(size)
+	a, err := u.unpack(io.NewSectionReader(from, 0, size))
 	if err != nil {
 		return nil, err
 	}
-	manifest, atToo, err := r.text(manifestName, maxManifest)
-	if err != nil {
+	f := &File{members: a.members}
+	switch err := f.verify(); {
+	case err != nil && a.flaw != nil: // which is the cause
+		return nil, fmt.Errorf("%w: use another copy of the backup", a.flaw)
+	case err != nil:
 		return nil, err
+	case a.flaw != nil:
+		return nil, fmt.Errorf("%w, but the signed contents are intact: %s", a.flaw, packAgain)
 	}
-	f := &File{from: from, starts: map[string]int64{}}
+	u.release()
+	return f, nil
+}
+
+func (f *File) verify() error {
+	manifest, err := readText(f.members, manifestName, maxManifest)
+	if err != nil {
+		return err
+	}
 	if f.Manifest, err = decodeManifest(manifest); err != nil {
-		return nil, err
+		return err
 	}
-	m := &f.Manifest
-	r.created = m.Created
-	if !at.Equal(m.Created) || !atToo.Equal(m.Created) {
-		return nil, errors.New("the times in the backup differ: it was changed")
-	}
-	if m.Parts[0].SHA256 != Digest(text) || m.Parts[0].Size != int64(len(text)) {
-		return nil, damaged(readmeName)
-	}
-	signature, _, err := r.text(signatureName, maxSignature)
+	signature, err := readText(f.members, signatureName, maxSignature)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := f.authentic(string(signature), manifest); err != nil {
-		return nil, err
+		return err
 	}
-	if sums, _, err := r.text(sumsName, maxManifest); err != nil {
-		return nil, err
-	} else if !bytes.Equal(sums, m.sums()) {
-		return nil, damaged(sumsName)
+	if sums, err := readText(f.members, sumsName, maxManifest); err != nil {
+		return err
+	} else if !bytes.Equal(sums, f.Manifest.sums()) {
+		return damaged(sumsName)
 	}
-	for _, p := range m.Parts[1:] {
-		if f.starts[p.Name], err = r.part(p); err != nil {
-			return nil, err
+	parts := slices.Clone(f.Manifest.Parts) // in the order of the archive, so that a compressed one is read once
+	slices.SortFunc(parts, func(a, b Part) int { return f.members[a.Name].order - f.members[b.Name].order })
+	for _, p := range parts {
+		if _, err := io.Copy(io.Discard, f.Raw(p)); err != nil {
+			return err
 		}
 	}
-	return f, r.end()
+	return nil
 }
 
 // Peek reads what a backup says it contains, and checks nothing else.
 func Peek(from io.ReaderAt, size int64) (Manifest, error) {
-	r := &reader{from: from, size: size}
-	if _, _, err := r.text(readmeName, maxReadme); err != nil {
-		return Manifest{}, err
-	}
-	text, _, err := r.text(manifestName, maxManifest)
+	a, err := newUnpacker(size).unpack(io.NewSectionReader(from, 0, size))
 	if err != nil {
 		return Manifest{}, err
+	}
+	text, err := readText(a.members, manifestName, maxManifest)
+	if err != nil {
+		return Manifest{}, cmp.Or(a.flaw, err)
 	}
 	return decodeManifest(text)
 }
 
+// readText reads a small file.
+func readText(members map[string]member, name string, most int64) ([]byte, error) {
+	m, ok := members[name]
+	switch {
+	case !ok:
+		return nil, missing(name)
+	case m.size > most:
+		return nil, fmt.Errorf("%s in the backup has %d bytes, more than the %d allowed", name, m.size, most)
+	}
+	return io.ReadAll(m.open())
+}
+
+func missing(name string) error {
+	return fmt.Errorf("%s is missing from the backup: pack all of its files, or use another copy", name)
+}
+
 func damaged(name string) error {
-	return fmt.Errorf("%s in the backup is damaged: it does not have the digest that manifest.json says", name)
+	return fmt.Errorf("%s in the backup is damaged: it does not have the digest that manifest.json says, so use another copy of the backup", name)
 }
 
 // authentic checks who signed the manifest.
@@ -120,7 +141,7 @@ func (f *File) authentic(signature string, manifest []byte) error {
 }
 
 // Believe checks that the backup is of the cluster that the recovery code belongs to. Only after that may anything in it be
-// used: anyone who can write to the place where backups are stored can create a backup of a cluster of their own.
+// used: anyone who can write to a destination can create a backup of a cluster of their own.
 func (f *File) Believe(c *Code) error {
 	public, err := c.Public()
 	if err != nil {
@@ -157,7 +178,14 @@ func (f *File) Open(p Part, c *Code) (io.Reader, error) {
 
 // Raw gives a part as it is in the file.
 func (f *File) Raw(p Part) io.Reader {
-	return &checked{in: io.NewSectionReader(f.from, f.starts[p.Name], p.Size), part: p, digest: sha256.New()}
+	m, ok := f.members[p.Name]
+	switch {
+	case !ok:
+		return failing{missing(p.Name)}
+	case m.size != p.Size:
+		return failing{damaged(p.Name)}
+	}
+	return &checked{in: m.open(), part: p, digest: sha256.New()}
 }
 
 // checked compares the digest again while a part is read: the file may have changed since.
@@ -177,132 +205,4 @@ func (c *checked) Read(p []byte) (int, error) {
 		err = damaged(c.part.Name)
 	}
 	return n, err
-}
-
-// reader goes through the tar. Every file in it has one possible header, so there are no links, no other names and nothing
-// between the files.
-type reader struct {
-	from    io.ReaderAt
-	size    int64
-	at      int64
-	created time.Time
-}
-
-const block = 512
-
-func (r *reader) bytes(n int64) ([]byte, error) {
-	if r.at+n > r.size {
-		return nil, ErrCutOff
-	}
-	b := make([]byte, n)
-	_, err := io.ReadFull(io.NewSectionReader(r.from, r.at, n), b)
-	r.at += n
-	return b, err
-}
-
-// head reads the header of the next file, which must have this name.
-func (r *reader) head(name string) (*tar.Header, error) {
-	if r.size == 0 {
-		return nil, errors.New("the file is empty")
-	}
-	if r.size < block { // a tar begins with the name of its first file
-		if b, err := r.bytes(min(r.size, int64(len(name)))); err == nil && string(b) != name[:len(b)] {
-			return nil, errNoTar
-		}
-	}
-	b, err := r.bytes(block)
-	if err != nil {
-		return nil, err
-	}
-	if bytes.HasPrefix(b, []byte{0x1f, 0x8b}) && gzipped(b) {
-		return nil, errors.New("this file is compressed: decompress it with gunzip first")
-	}
-	h, err := tar.NewReader(bytes.NewReader(b)).Next()
-	if err != nil && r.at == block {
-		return nil, errNoTar
-	} else if err != nil {
-		return nil, fmt.Errorf("the backup is damaged before %s", name)
-	}
-	if h.Name != name && name == readmeName {
-		return nil, fmt.Errorf("this is not a backup of Keyferry: it begins with %.60q", h.Name)
-	} else if h.Name != name {
-		return nil, fmt.Errorf("the backup has %.60q where %s belongs: it was changed", h.Name, name)
-	}
-	var want bytes.Buffer
-	if err := tar.NewWriter(&want).WriteHeader(header(name, h.Size, h.ModTime)); err != nil || !bytes.Equal(want.Bytes(), b) {
-		return nil, fmt.Errorf("%s is not stored in the backup as Keyferry does it: the file was changed or packed again", name)
-	}
-	return h, nil
-}
-
-func gzipped(b []byte) bool {
-	_, err := gzip.NewReader(bytes.NewReader(b))
-	return err == nil
-}
-
-// pad skips what fills the last block of a file.
-func (r *reader) pad(size int64) error {
-	return r.zeros((block - size%block) % block)
-}
-
-func (r *reader) zeros(n int64) error {
-	b, err := r.bytes(n)
-	if err == nil && bytes.Count(b, []byte{0}) != len(b) {
-		err = errors.New("the backup has something between its parts: it was changed")
-	}
-	return err
-}
-
-// text reads a small file.
-func (r *reader) text(name string, most int64) ([]byte, time.Time, error) {
-	h, err := r.head(name)
-	if err != nil {
-		return nil, time.Time{}, err
-	}
-	if h.Size > most {
-		return nil, h.ModTime, fmt.Errorf("%s in the backup has %d bytes, more than the %d allowed", name, h.Size, most)
-	}
-	b, err := r.bytes(h.Size)
-	if err == nil {
-		err = r.pad(h.Size)
-	}
-	if err == nil && !r.created.IsZero() && !h.ModTime.Equal(r.created) {
-		err = errors.New("the times in the backup differ: it was changed")
-	}
-	return b, h.ModTime, err
-}
-
-// part checks a part and returns where it begins.
-func (r *reader) part(p Part) (start int64, err error) {
-	h, err := r.head(p.Name)
-	if err != nil {
-		return 0, err
-	}
-	if h.Size != p.Size || !h.ModTime.Equal(r.created) {
-		return 0, damaged(p.Name)
-	}
-	start = r.at
-	if start+p.Size > r.size {
-		return 0, ErrCutOff
-	}
-	digest := sha256.New()
-	if _, err := io.Copy(digest, io.NewSectionReader(r.from, start, p.Size)); err != nil {
-		return 0, err
-	}
-	if hex.EncodeToString(digest.Sum(nil)) != p.SHA256 {
-		return 0, damaged(p.Name)
-	}
-	r.at += p.Size
-	return start, r.pad(p.Size)
-}
-
-// end wants the end of the tar, and of the file.
-func (r *reader) end() error {
-	if err := r.zeros(2 * block); err != nil {
-		return err
-	}
-	if r.at != r.size {
-		return errors.New("the backup goes on after its end: it was changed")
-	}
-	return nil
 }

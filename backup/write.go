@@ -121,7 +121,6 @@ const (
 	sumsName      = "SHA256SUMS"
 )
 
-// header is the only one that a file in a backup may have.
 func header(name string, size int64, created time.Time) *tar.Header {
 	return &tar.Header{Typeflag: tar.TypeReg, Name: name, Size: size, Mode: 0o400, ModTime: created, Format: tar.FormatUSTAR}
 }

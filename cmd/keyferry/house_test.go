@@ -95,6 +95,7 @@ var owners = map[string][]string{
 	"github.com/hashicorp/raft":    {"cluster", "node/nodetest"},
 	"github.com/ProtonMail/":       {"pubkey"},
 	"github.com/minio/minio-go":    {"node/backups"},
+	"github.com/klauspost/":        {"backup"},
 	"github.com/pkg/sftp":          {"node/backups"},
 	"github.com/miekg/pkcs11":      {"hsm/worker", "card/reader", "bench", "hsm/hsmtest"}, // the last stands for other programs
 	"github.com/spf13/cobra":       {"cmd/keyferry"},
