@@ -42,10 +42,6 @@ func apiBackUp(c *call) (backups.NodeView, error) {
 	return backups.NodeView{Node: c.m.Name(), Runs: c.m.Backups.Runs(), Good: m.Created}, err
 }
 
-func apiBackupFiles(c *call) ([]backups.Stored, error) {
-	return c.m.Backups.List(c.Request().Context())
-}
-
 // downloadBackup creates a backup and sends it.
 func downloadBackup(c *call) error {
 	c.patience(uploadTime)

@@ -7,13 +7,14 @@ import (
 	"mime/multipart"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/labstack/echo/v4"
 )
 
-// A sentBackup is a form with a backup and the recovery code. The backup was sent, or is from one of the node's own places.
+// A sentBackup is a form with a backup and the recovery code. The backup was sent, or is from one of the node's own destinations.
 type sentBackup struct {
 	file  *os.File
 	size  int64
@@ -29,6 +30,9 @@ func (s *sentBackup) close() {
 	}
 }
 
+// mostBackupFields limits what a form keeps in memory. It is enough for the file, the code and each slot of the largest backup.
+const mostBackupFields = 1000
+
 // backupForm reads such a form. The caller closes the result, also after an error.
 func (c *call) backupForm() (s *sentBackup, err error) {
 	c.patience(uploadTime)
@@ -38,13 +42,16 @@ func (c *call) backupForm() (s *sentBackup, err error) {
 		return s, echo.NewHTTPError(http.StatusBadRequest, "the form does not contain a file")
 	}
 	stored := ""
-	for {
+	for fields := 0; ; fields++ {
 		part, err := parts.NextPart()
 		if errors.Is(err, io.EOF) {
 			break
 		}
 		if err != nil {
 			return s, echo.NewHTTPError(http.StatusBadRequest, "the form data is malformed")
+		}
+		if fields == mostBackupFields {
+			return s, invalid("The form has more than %d fields: name fewer slots, or none for all of them.", mostBackupFields)
 		}
 		if err := s.take(c, part, &stored); err != nil {
 			return s, err
@@ -87,19 +94,17 @@ func (s *sentBackup) take(c *call, part *multipart.Part, stored *string) (err er
 	return err
 }
 
-// placesTime is how long a page waits for the places where backups are.
-const placesTime = 3 * time.Second
+// listTime is how long a page waits for the destinations.
+const listTime = 3 * time.Second
 
-// storedBackups lists the newest backups that this node can read, for a choice on a page. What cannot be listed is left out: the
-// page Backups says what is wrong there.
+// storedBackups lists the newest backups that this node can read, for a choice on a page. They are followed by the destinations that
+// cannot be listed, which have no File.
 func (c *call) storedBackups() []backups.Stored {
-	ctx, cancel := context.WithTimeout(c.Request().Context(), placesTime)
+	ctx, cancel := context.WithTimeout(c.Request().Context(), listTime)
 	defer cancel()
-	list, err := c.m.Backups.List(ctx)
-	if err != nil {
-		c.srv.log.Debug("stored backups cannot be listed", "error", err)
-	}
-	return backups.Newest(list, mostStored)
+	list, _ := c.m.Backups.List(ctx) // the list has the errors
+	newest := backups.Newest(list, mostStored)
+	return append(newest, slices.DeleteFunc(list, func(s backups.Stored) bool { return s.File != "" })...)
 }
 
 // mostStored is how many backups a page offers.

@@ -28,7 +28,7 @@ More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: list(a, at("/backups"), backupsTable),
 	})
-	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupVerify(), a.backupPlan(), a.backupRestore(), a.backupDrill(), a.backupCards())
+	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupTest(), a.backupVerify(), a.backupPlan(), a.backupRestore(), a.backupDrill(), a.backupCards())
 	return c
 }
 
@@ -162,24 +162,6 @@ func (a *app) backupTo(ctx context.Context, file string) error {
 			fmt.Fprintf(a.out, "%s: backup of cluster %s, created by %s\n", file, printable(f.Manifest.Cluster.Name), f.Manifest.Node)
 		}
 		return err
-	})
-}
-
-func (a *app) backupList() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "list",
-		Short: "List the backups in the places of this node",
-		Args:  cobra.NoArgs,
-		RunE: list(a, at("/backups/files"), func(files []backups.Stored, row func(...any)) {
-			row("PLACE", "FILE", "CLUSTER", "NODE", "CREATED", "SIZE")
-			for _, f := range files {
-				if f.Error != "" {
-					row(f.Target, f.File, "cannot be read: "+f.Error)
-					continue
-				}
-				row(f.Target, f.File, f.Cluster, f.Node, f.Created.UTC().Format(time.RFC3339), size(f.Size))
-			}
-		}),
 	})
 }
 

@@ -118,7 +118,7 @@ type webhookConfig struct {
 	CAFile string `toml:"ca_file,omitempty" comment:"certificates of its issuers; default: those of the system"`
 }
 
-// backupConfig is a place where this node stores backups.
+// backupConfig is a destination for the backups of this node.
 type backupConfig struct {
 	Name      string `toml:"name" comment:"name that pages show"`
 	Directory string `toml:"directory,omitempty" comment:"existing directory, best on another machine; Keyferry removes old backups of this node there"`
@@ -126,6 +126,7 @@ type backupConfig struct {
 	S3              string `toml:"s3,omitempty" comment:"instead of directory: an S3-compatible store, as https://host/bucket/prefix"`
 	Region          string `toml:"region,omitempty" comment:"of the S3 store; default: us-east-1"`
 	CredentialsFile string `toml:"credentials_file,omitempty" comment:"file with aws_access_key_id and aws_secret_access_key, readable for the daemon only"`
+	Profile         string `toml:"profile,omitempty" comment:"profile in credentials_file; default: the one named default, or the only one"`
 	CAFile          string `toml:"ca_file,omitempty" comment:"PEM file with the issuer of the store's certificate, if this machine does not trust it"`
 
 	SFTP    string `toml:"sftp,omitempty" comment:"instead of directory: an SFTP server, as sftp://user@host/directory"`
@@ -141,7 +142,7 @@ func checkBackups(targets []backupConfig) error {
 		}
 		where := b.Directory + b.S3 + b.SFTP
 		if seen[b.Name] || seen[where] {
-			return fmt.Errorf("[[backup]] %q: there is another one with the same name or place", b.Name)
+			return fmt.Errorf("[[backup]] %q: there is another one with the same name or address", b.Name)
 		}
 		seen[b.Name], seen[where] = true, true
 		if err := backups.Target(b).Check(); err != nil {

@@ -36,8 +36,9 @@ type File struct {
 }
 
 const (
-	ending = ".tar"
-	half   = ".part" // a file that is being written
+	filePrefix = "keyferry-"
+	ending     = ".tar"
+	half       = ".part" // a file that is being written
 )
 
 func (d Directory) write(f func() error) error {
@@ -53,9 +54,9 @@ func (d Directory) check() error {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("the directory %s does not exist: mount the disk that it is on, or create it", d.Path)
 	case err != nil:
-		return err
+		return diskCause(d.Path, err)
 	case !info.IsDir():
-		return fmt.Errorf("%s is not a directory", d.Path)
+		return fmt.Errorf("%s is not a directory: correct the setting directory", d.Path)
 	}
 	return nil
 }
@@ -66,16 +67,21 @@ func (d Directory) Put(from io.ReaderAt, size int64, m backup.Manifest) error {
 		return err
 	}
 	d.removeHalves(m)
-	path := filepath.Join(d.Path, m.FileName())
+	return d.store(context.Background(), m.FileName(), from, size)
+}
+
+func (d Directory) store(_ context.Context, name string, from io.ReaderAt, size int64) error {
+	path := filepath.Join(d.Path, name)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return cmp.Or(err, fmt.Errorf("the file %s exists already, and backups replace nothing", path))
+		return cmp.Or(diskCause(d.Path, err), exists(path))
 	}
-	err := d.write(func() error { return storeFile(path, io.NewSectionReader(from, 0, size)) })
-	if err == nil {
-		err = d.proves(path, size, m.ID)
-	}
-	if err != nil {
+	if err := d.write(func() error { return storeFile(path, io.NewSectionReader(from, 0, size)) }); err != nil {
 		os.Remove(path + half)
+		return diskCause(d.Path, err)
+	}
+	err := d.proves(path, from, size)
+	if err != nil {
+		os.Remove(path) // it would look like a good one
 	}
 	return err
 }
@@ -96,32 +102,18 @@ func storeFile(path string, from io.Reader) error {
 	return os.Rename(path+half, path)
 }
 
-// proves reads what was stored. A backup that cannot be read there is removed: it would look like a good one.
-func (d Directory) proves(path string, size int64, id string) error {
-	f, err := os.Open(path)
+// proves reads back what was stored.
+func (d Directory) proves(path string, from io.ReaderAt, size int64) error {
+	cause := func(err error) error { return diskCause(d.Path, err) }
+	f, err := openUncached(path)
 	if err != nil {
-		return fmt.Errorf("the backup cannot be read again: %w", err)
+		return notReadBack{cause(err)}
 	}
 	defer f.Close()
-	info, err := f.Stat()
-	if err == nil && info.Size() != size {
-		err = fmt.Errorf("it has %d bytes instead of %d", info.Size(), size)
+	if err := readBack(receiving{in: f, moved: func() {}, cause: cause}, from, size); err != nil {
+		return err
 	}
-	var stored *backup.File
-	if err == nil {
-		stored, err = backup.Read(f, info.Size())
-	}
-	if err == nil && stored.Manifest.ID != id {
-		err = errors.New("it is another backup")
-	}
-	if err == nil {
-		err = syncDir(d.Path)
-	}
-	if err != nil {
-		os.Remove(path)
-		return fmt.Errorf("the backup was stored and is not good there: %w", err)
-	}
-	return nil
+	return cause(syncDir(d.Path))
 }
 
 func syncDir(path string) error {
@@ -138,10 +130,18 @@ func syncDir(path string) error {
 
 // removeHalves removes what this node has left of backups that were cut off.
 func (d Directory) removeHalves(m backup.Manifest) {
-	left, _ := filepath.Glob(filepath.Join(d.Path, backup.FilePrefix(m.Cluster.Name, m.Node)+"*"+ending+half)) // the prefix has no special characters
-	for _, path := range left {
-		os.Remove(path)
+	left, _ := d.find(context.Background(), backup.FilePrefix(m.Cluster.Name, m.Node))
+	for _, e := range left {
+		if leftOver(e.name, m) {
+			os.Remove(filepath.Join(d.Path, e.name))
+		}
 	}
+}
+
+// leftOver reports whether a file is a cut-off upload of the node that created m, and not of one whose name begins with its name.
+func leftOver(name string, m backup.Manifest) bool {
+	rest, ours := strings.CutPrefix(name, backup.FilePrefix(m.Cluster.Name, m.Node))
+	return ours && strings.HasSuffix(rest, half) && !strings.Contains(rest, "-")
 }
 
 // List finds the backups of all nodes and clusters in the directory, the newest first.
@@ -149,42 +149,61 @@ func (d Directory) List(ctx context.Context) ([]File, error) {
 	if err := d.check(); err != nil {
 		return nil, err
 	}
-	entries, err := os.ReadDir(d.Path)
+	found, err := d.find(ctx, filePrefix)
 	if err != nil {
 		return nil, err
 	}
 	files := []File{}
-	for _, e := range entries {
-		if !named(e.Name()) || !e.Type().IsRegular() {
-			continue
-		}
+	for _, e := range found {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		files = append(files, d.peek(e.Name()))
+		if named(e.name) {
+			files = append(files, d.peek(e))
+		}
 	}
 	slices.SortFunc(files, newestFirst)
 	return files, nil
+}
+
+func (d Directory) find(_ context.Context, prefix string) ([]entry, error) {
+	all, err := os.ReadDir(d.Path)
+	if err != nil {
+		return nil, diskCause(d.Path, err)
+	}
+	var found []entry
+	for _, e := range all {
+		if !strings.HasPrefix(e.Name(), prefix) || !e.Type().IsRegular() {
+			continue
+		}
+		if info, err := e.Info(); err == nil {
+			found = append(found, entry{e.Name(), info.Size()})
+		} else if !errors.Is(err, fs.ErrNotExist) { // else it was removed meanwhile
+			return nil, diskCause(d.Path, err)
+		}
+	}
+	return found, nil
+}
+
+func (d Directory) reach(context.Context) error { return d.check() }
+
+func (d Directory) discard(_ context.Context, name string) (gone bool) {
+	err := os.Remove(filepath.Join(d.Path, name))
+	return err == nil || errors.Is(err, fs.ErrNotExist)
 }
 
 func newestFirst(a, b File) int {
 	return cmp.Or(b.Manifest.Created.Compare(a.Manifest.Created), strings.Compare(a.Name, b.Name))
 }
 
-func (d Directory) peek(name string) File {
-	file := File{Name: name}
-	f, err := os.Open(filepath.Join(d.Path, name))
+func (d Directory) peek(e entry) File {
+	file := File{Name: e.name, Size: e.size}
+	f, err := os.Open(filepath.Join(d.Path, e.name))
 	if err != nil {
-		file.Err = err
+		file.Err = diskCause(d.Path, err)
 		return file
 	}
 	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		file.Err = err
-		return file
-	}
-	file.Size = info.Size()
 	file.Manifest, file.Err = backup.Peek(f, file.Size)
 	return file
 }

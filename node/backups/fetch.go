@@ -1,9 +1,10 @@
 package backups
 
 import (
+	"errors"
 	"fmt"
 	"io"
-	"os"
+	"io/fs"
 	"path/filepath"
 	"strings"
 )
@@ -16,18 +17,24 @@ func (d Directory) Open(name string) (io.ReadCloser, error) {
 	if err := d.check(); err != nil {
 		return nil, err
 	}
-	return os.Open(filepath.Join(d.Path, name))
+	f, err := openUncached(filepath.Join(d.Path, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, absent(name)
+	} else if err != nil {
+		return nil, diskCause(d.Path, err)
+	}
+	return f, nil
 }
 
 // named reports whether a file may be a backup, by its name.
 func named(name string) bool {
-	return strings.HasPrefix(name, "keyferry-") && strings.HasSuffix(name, ending)
+	return strings.HasPrefix(name, filePrefix) && strings.HasSuffix(name, ending)
 }
 
 // checkFileName refuses the name of anything else than a file that List may have found.
 func checkFileName(name string) error {
 	if !named(name) || strings.ContainsAny(name, "/\\\x00") {
-		return fmt.Errorf("%.100q is no name of a backup: list those that are there", name)
+		return fmt.Errorf("%.100q is not the name of a backup: \"keyferry backup list\" shows the stored ones", name)
 	}
 	return nil
 }

@@ -28,13 +28,14 @@ type objectStore struct {
 	bucket, prefix string
 	region         string
 	credentials    string // file
+	profile        string // in that file
 	ca             string // file; empty: the issuers that the machine trusts
 }
 
 func newStore(s Target) (*objectStore, error) {
 	u, err := url.Parse(s.S3)
 	if err != nil {
-		return nil, fmt.Errorf("s3: %w", err)
+		return nil, fmt.Errorf("s3 is not a valid address: %w", errors.Unwrap(err)) // without the address, which may have a secret in it
 	}
 	bucket, prefix, _ := strings.Cut(strings.Trim(u.Path, "/"), "/")
 	switch {
@@ -45,7 +46,7 @@ func newStore(s Target) (*objectStore, error) {
 	case s.CAFile != "" && !path.IsAbs(s.CAFile):
 		return nil, errors.New("ca_file must be an absolute path")
 	}
-	return &objectStore{url: u, bucket: bucket, prefix: prefix, region: cmp.Or(s.Region, "us-east-1"), credentials: s.CredentialsFile, ca: s.CAFile}, nil
+	return &objectStore{url: u, bucket: bucket, prefix: prefix, region: cmp.Or(s.Region, "us-east-1"), credentials: s.CredentialsFile, profile: s.Profile, ca: s.CAFile}, nil
 }
 
 func (s *objectStore) String() string { return s.url.String() }
@@ -54,7 +55,7 @@ func (s *objectStore) key(name string) string { return path.Join(s.prefix, name)
 
 // client reads the files each time, so that they can be replaced without a restart.
 func (s *objectStore) client() (*minio.Client, error) {
-	id, secret, err := s.accessKey()
+	p, err := readProfile(s.credentials, s.profile)
 	if err != nil {
 		return nil, err
 	}
@@ -63,113 +64,168 @@ func (s *objectStore) client() (*minio.Client, error) {
 	if s.ca != "" {
 		pem, err := os.ReadFile(s.ca)
 		if err != nil {
-			return nil, err
+			return nil, unreadable("ca_file", err)
 		}
 		t.TLSClientConfig.RootCAs = x509.NewCertPool()
 		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s contains no certificate in PEM", s.ca)
+			return nil, fmt.Errorf("%s contains no certificate in PEM: set ca_file to a file with the issuer of the store's certificate", s.ca)
 		}
 	}
-	return minio.New(s.url.Host, &minio.Options{Creds: credentials.NewStaticV4(id, secret, ""), Secure: s.url.Scheme == "https", Region: s.region, Transport: t, MaxRetries: 3})
+	c, err := minio.New(s.url.Host, &minio.Options{Creds: credentials.NewStaticV4(p.id, p.secret, p.token), Secure: s.url.Scheme == "https", Region: s.region, Transport: t, MaxRetries: 3})
+	if err != nil {
+		return nil, fmt.Errorf("%w: correct the address in s3", err)
+	}
+	return c, nil
 }
 
-// accessKey reads a file as other programs for S3 have it.
-func (s *objectStore) accessKey() (id, secret string, err error) {
-	text, err := secretFile(s.credentials)
+// The permissions that requests need.
+const (
+	mayList = "s3:ListBucket"
+	mayGet  = "s3:GetObject"
+	mayPut  = "s3:PutObject"
+)
+
+func (s *objectStore) reach(ctx context.Context) error {
+	_, err := s.find(ctx, testPrefix+"connection")
+	if r, _ := errors.AsType[minio.ErrorResponse](err); r.Code == "AccessDenied" { // the store is there; a later step names the permission
+		return nil
+	}
+	return err
+}
+
+func (s *objectStore) Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error {
+	return s.store(ctx, m.FileName(), from, size)
+}
+
+func (s *objectStore) store(ctx context.Context, name string, from io.ReaderAt, size int64) error {
+	c, err := s.client()
 	if err != nil {
-		return "", "", err
+		return err
 	}
-	defer clear(text)
-	for line := range strings.Lines(string(text)) {
-		name, value, _ := strings.Cut(line, "=")
-		switch strings.TrimSpace(name) {
-		case "aws_access_key_id":
-			id = strings.TrimSpace(value)
-		case "aws_secret_access_key":
-			secret = strings.TrimSpace(value)
-		}
+	sendCtx, moved, end := patient(ctx)
+	defer end()
+	err = s.upload(sendCtx, c, name, sending{io.NewSectionReader(from, 0, size), moved}, true)
+	if refusesCondition(err) {
+		err = s.upload(sendCtx, c, name, sending{io.NewSectionReader(from, 0, size), moved}, false)
 	}
-	if id == "" || secret == "" {
-		err = fmt.Errorf("%s must have the lines \"aws_access_key_id = …\" and \"aws_secret_access_key = …\"", s.credentials)
+	// If an answer was lost, the client has sent the file twice, and the store refuses the second. What is there is compared below.
+	if err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusPreconditionFailed {
+		return s.cause(sendCtx, mayPut, err)
 	}
-	return id, secret, err
+	in, err := s.open(ctx, name)
+	if err != nil {
+		return notReadBack{err}
+	}
+	defer in.Close()
+	return readBack(in, from, size)
 }
 
 // onePart is the most that a store takes in one request, which it stores whole or not at all.
 const onePart = 5 << 30
 
-func (s *objectStore) Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error {
-	c, err := s.client()
-	if err != nil {
+// upload creates an object. It always looks first whether the name is taken, since some stores ignore the condition.
+func (s *objectStore) upload(ctx context.Context, c *minio.Client, name string, from sending, conditional bool) error {
+	if err := s.vacant(ctx, c, name); err != nil {
 		return err
 	}
-	ctx, moved, end := patient(ctx)
-	defer end()
-	key := s.key(m.FileName())
-	if _, err := c.StatObject(ctx, s.bucket, key, minio.StatObjectOptions{}); err == nil {
-		return exists(key)
-	} else if minio.ToErrorResponse(err).StatusCode != http.StatusNotFound {
-		return s.said(ctx, err)
+	// Buckets with Object Lock refuse an upload without a checksum.
+	o := minio.PutObjectOptions{ContentType: "application/x-tar", DisableMultipart: from.Size() < onePart, SendContentMd5: true}
+	if conditional {
+		o.SetMatchETagExcept("*")
 	}
-	o := minio.PutObjectOptions{ContentType: "application/x-tar", DisableMultipart: size < onePart}
-	o.SetMatchETagExcept("*") // not every store knows this, so it was asked before
-	// If an answer was lost, the client has sent the backup twice, and the store refuses the second. What is there is compared below.
-	if _, err = c.PutObject(ctx, s.bucket, key, sending{io.NewSectionReader(from, 0, size), moved}, size, o); err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusPreconditionFailed {
-		return s.said(ctx, err)
-	}
-	in, err := c.GetObject(ctx, s.bucket, key, minio.GetObjectOptions{})
-	if err != nil {
-		return s.said(ctx, err)
-	}
-	defer in.Close()
-	same := &mirror{of: from, size: size, moved: moved}
-	if _, err := io.Copy(same, in); err != nil {
-		return s.said(ctx, err)
-	}
-	return same.whole()
+	_, err := c.PutObject(ctx, s.bucket, s.key(name), from, from.Size(), o)
+	return err
 }
 
-// said makes an error of the store fit for people.
-func (s *objectStore) said(ctx context.Context, err error) error {
-	err = because(ctx, err)
-	if r, ok := errors.AsType[minio.ErrorResponse](err); ok {
-		return fmt.Errorf("the S3 store answers %s: %s", cmp.Or(r.Code, http.StatusText(r.StatusCode)), cmp.Or(r.Message, "no reason"))
+// refusesCondition reports whether a store has refused an upload because it does not know If-None-Match.
+func refusesCondition(err error) bool {
+	r := minio.ToErrorResponse(err)
+	reason := strings.ToLower(r.Message)
+	return r.StatusCode == http.StatusNotImplemented || r.Code == "NotImplemented" ||
+		r.StatusCode == http.StatusBadRequest && (strings.Contains(reason, "if-none-match") || strings.Contains(reason, "condition"))
+}
+
+// vacant returns nil only if the store says that no object has this name.
+func (s *objectStore) vacant(ctx context.Context, c *minio.Client, name string) error {
+	_, err := c.StatObject(ctx, s.bucket, s.key(name), minio.StatObjectOptions{})
+	switch status := minio.ToErrorResponse(err).StatusCode; {
+	case err == nil:
+		return exists(s.key(name))
+	case status == http.StatusNotFound:
+		return nil
+	case status == 0:
+		return err
+	}
+	// The answer to HEAD has no reason in it, and is 403 for a missing object if the key may list only its prefix.
+	found, err := s.find(ctx, name)
+	if slices.ContainsFunc(found, func(e entry) bool { return e.name == name }) {
+		return exists(s.key(name))
 	}
 	return err
 }
 
 func (s *objectStore) List(ctx context.Context) ([]File, error) {
+	found, err := s.find(ctx, filePrefix)
+	return backupsAmong(found), err
+}
+
+func (s *objectStore) find(ctx context.Context, prefix string) ([]entry, error) {
 	c, err := s.client()
 	if err != nil {
 		return nil, err
 	}
-	files := []File{}
-	for o := range c.ListObjects(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.key("keyferry-")}) {
+	ctx, moved, end := patient(ctx)
+	defer end()
+	var found []entry
+	for o := range c.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.key(prefix)}) {
 		if o.Err != nil {
-			return nil, s.said(ctx, o.Err)
+			return nil, s.cause(ctx, mayList, o.Err)
 		}
-		if f, ok := listedAs(path.Base(o.Key), o.Size); ok && o.Key == s.key(f.Name) {
-			files = append(files, f)
+		moved()
+		if name := path.Base(o.Key); o.Key == s.key(name) {
+			found = append(found, entry{name, o.Size})
 		}
 	}
-	slices.SortFunc(files, newestFirst)
-	return files, nil
+	if err := ctx.Err(); err != nil { // the listing ends without an error then, and would pass for complete
+		return nil, s.cause(ctx, mayList, err)
+	}
+	return found, nil
 }
 
 func (s *objectStore) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := checkFileName(name); err != nil {
 		return nil, err
 	}
+	return s.open(ctx, name)
+}
+
+func (s *objectStore) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	c, err := s.client()
 	if err != nil {
 		return nil, err
 	}
-	o, err := c.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
-	if err == nil {
-		_, err = o.Stat()
-	}
+	ctx, moved, end := patient(ctx)
+	cause := func(err error) error { return s.cause(ctx, mayGet, err) }
+	body, _, _, err := minio.Core{Client: c}.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
 	if err != nil {
-		return nil, s.said(ctx, err)
+		defer end()
+		if minio.ToErrorResponse(err).Code == "NoSuchKey" {
+			return nil, absent(name)
+		}
+		return nil, cause(err)
 	}
-	return o, nil
+	return receiving{body, moved, cause, func() { body.Close(); end() }}, nil
+}
+
+// discard removes the version itself: in a bucket with versions, removing the name would only hide it.
+func (s *objectStore) discard(ctx context.Context, name string) (gone bool) {
+	c, err := s.client()
+	if err != nil {
+		return false
+	}
+	o, err := c.StatObject(ctx, s.bucket, s.key(name), minio.StatObjectOptions{})
+	if err != nil {
+		return minio.ToErrorResponse(err).StatusCode == http.StatusNotFound
+	}
+	return c.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{VersionID: o.VersionID}) == nil
 }

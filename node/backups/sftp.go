@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -9,12 +10,12 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
-	"os"
 	"path"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/backup"
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
 )
@@ -22,14 +23,17 @@ import (
 // A server is a directory on an SFTP server.
 type server struct {
 	url     *url.URL
+	dir     string // absolute, or relative to the home directory
 	key     string // file
 	hostKey ssh.PublicKey
+
+	noRename atomic.Bool // the server has refused to rename a file
 }
 
 func newServer(s Target) (*server, error) {
 	u, err := url.Parse(s.SFTP)
 	if err != nil {
-		return nil, fmt.Errorf("sftp: %w", err)
+		return nil, fmt.Errorf("sftp is not a valid address such as sftp://backup@nas.example.com/keyferry: %w", errors.Unwrap(err)) // without the address, which may have a secret in it
 	}
 	if _, secret := u.User.Password(); u.Scheme != "sftp" || u.Hostname() == "" || u.User.Username() == "" || secret || u.Path == "" {
 		return nil, fmt.Errorf("sftp must be an address such as sftp://backup@nas.example.com/keyferry, not %q", u.Redacted())
@@ -41,7 +45,11 @@ func newServer(s Target) (*server, error) {
 	if err != nil {
 		return nil, errors.New("host_key must be the public key of the SFTP server, such as \"ssh-ed25519 AAAA…\"; \"ssh-keyscan\" shows it: compare it with the one on the server")
 	}
-	return &server{u, s.KeyFile, host}, nil
+	dir := u.Path
+	if rest, home := strings.CutPrefix(dir+"/", "/~/"); home {
+		dir = path.Join(".", rest)
+	}
+	return &server{url: u, dir: dir, key: s.KeyFile, hostKey: host}, nil
 }
 
 func (s *server) String() string { return s.url.String() }
@@ -49,7 +57,10 @@ func (s *server) String() string { return s.url.String() }
 // A connection is one to the server. It ends with its context, also while a call waits for an answer.
 type connection struct {
 	*sftp.Client
-	end func()
+	to    *server
+	moved func()
+	cause func(error) error // explains a lost connection
+	end   func()
 }
 
 func (c connection) Close() error {
@@ -57,36 +68,60 @@ func (c connection) Close() error {
 	return nil
 }
 
-func (s *server) connect(ctx context.Context) (c connection, err error) {
-	text, err := secretFile(s.key)
+func (s *server) signer() (ssh.Signer, error) {
+	text, err := secretFile("key_file", s.key)
 	if err != nil {
-		return c, err
+		return nil, err
 	}
 	defer clear(text)
 	key, err := ssh.ParsePrivateKey(text)
+	if is[*ssh.PassphraseMissingError](err) {
+		return nil, fmt.Errorf("the key in %s has a passphrase: remove it with \"ssh-keygen -p -f %[1]s\"", s.key)
+	} else if err != nil {
+		return nil, fmt.Errorf("the key in %s cannot be used (%w): set key_file to a private key as ssh-keygen writes it", s.key, err)
+	}
+	return key, nil
+}
+
+func (s *server) connect(ctx context.Context) (_ connection, err error) {
+	key, err := s.signer()
 	if err != nil {
-		return c, fmt.Errorf("the key in %s cannot be used: %w", s.key, err)
+		return connection{}, err
 	}
 	address := net.JoinHostPort(s.url.Hostname(), cmp.Or(s.url.Port(), "22"))
-	raw, err := (&net.Dialer{Timeout: 30 * time.Second}).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return c, err
-	}
-	cut := context.AfterFunc(ctx, func() { raw.Close() })
-	c.end = func() { cut(); raw.Close() }
+	ctx, moved, end := patient(ctx)
+	c := connection{to: s, moved: moved, end: end, cause: func(err error) error { return networkCause(ctx, address, err) }}
 	defer func() {
 		if err != nil {
-			c.end()
+			end()
 		}
 	}()
-	raw.SetDeadline(time.Now().Add(time.Minute)) // for the handshake
-	conn, channels, requests, err := ssh.NewClientConn(raw, address, &ssh.ClientConfig{User: s.url.User.Username(), Auth: []ssh.AuthMethod{ssh.PublicKeys(key)},
-		HostKeyCallback: s.known, HostKeyAlgorithms: algorithms(s.hostKey)})
+	raw, err := (&net.Dialer{Timeout: 30 * time.Second}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return c, because(ctx, err)
+		return c, c.cause(err)
+	}
+	context.AfterFunc(ctx, func() { raw.Close() })
+	raw.SetDeadline(time.Now().Add(time.Minute)) // for the handshake
+	user := s.url.User.Username()
+	conn, channels, requests, err := ssh.NewClientConn(raw, address, &ssh.ClientConfig{User: user, Auth: []ssh.AuthMethod{ssh.PublicKeys(key)},
+		HostKeyCallback: s.known, HostKeyAlgorithms: algorithms(s.hostKey)})
+	other, _ := errors.AsType[explained](err)
+	unshared, _ := errors.AsType[*ssh.AlgorithmNegotiationError](err)
+	switch {
+	case other.text != "":
+		return c, other
+	case unshared != nil && unshared.What == "host key":
+		return c, explain(err, "the server has no host key of the type %s: set host_key to one that \"ssh-keyscan\" shows, after comparing it with the one on the server", s.hostKey.Type())
+	case err != nil && strings.Contains(err.Error(), "unable to authenticate"): // the library has no type for it
+		return c, explain(err, "the server does not accept the key %s for the user %s: add the public key of %s to that user's authorized_keys", ssh.FingerprintSHA256(key.PublicKey()), user, s.key)
+	case err != nil:
+		return c, c.cause(err)
 	}
 	if c.Client, err = sftp.NewClient(ssh.NewClient(conn, channels, requests), sftp.UseConcurrentWrites(true)); err != nil {
-		return c, because(ctx, err)
+		if ctx.Err() != nil {
+			return c, c.cause(err)
+		}
+		return c, fmt.Errorf("the server accepts the key but does not start SFTP (%w): allow SFTP for the user %s", err, user)
 	}
 	return c, raw.SetDeadline(time.Time{})
 }
@@ -94,7 +129,7 @@ func (s *server) connect(ctx context.Context) (c connection, err error) {
 // known refuses every server but the one that the administrator has named.
 func (s *server) known(_ string, _ net.Addr, key ssh.PublicKey) error {
 	if string(key.Marshal()) != string(s.hostKey.Marshal()) {
-		return fmt.Errorf("the server has another host key (%s) than the configuration (%s): find out why before you change host_key", ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(s.hostKey))
+		return explain(nil, "the server has another host key (%s) than the configuration (%s): find out why before you change host_key", ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(s.hostKey))
 	}
 	return nil
 }
@@ -107,82 +142,68 @@ func algorithms(key ssh.PublicKey) []string {
 	return []string{key.Type()}
 }
 
-func (s *server) Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error {
-	ctx, moved, end := patient(ctx)
-	defer end()
+func (c connection) path(name string) string { return path.Join(c.to.dir, name) }
+
+// refused reports whether the server has answered a request with an error, as opposed to a lost connection.
+func refused(err error) bool {
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) || is[*sftp.StatusError](err)
+}
+
+// failed explains why the server did not do something with files: "create", "write", "list" or "read" them.
+func (c connection) failed(verb string, err error) error {
+	user, dir := c.to.url.User.Username(), c.to.dir
+	switch {
+	case err == nil:
+		return nil
+	case !refused(err):
+		return c.cause(err)
+	case errors.Is(err, fs.ErrNotExist):
+		return explain(nil, "the directory %s does not exist on the server: create it, or correct the path in sftp, where /~/ stands for the home directory", dir)
+	case errors.Is(err, fs.ErrPermission):
+		return explain(err, "the user %s may not %s files in %s: grant that right on the server", user, verb, dir)
+	case verb == "create" || verb == "write":
+		return explain(err, "the server cannot %s a file in %s (%v): check whether its disk is full", verb, dir, err)
+	}
+	return explain(err, "the server cannot %s files in %s (%v): check the log of the server", verb, dir, err)
+}
+
+func (s *server) reach(ctx context.Context) error {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	name := path.Join(s.url.Path, m.FileName())
-	if _, err := c.Lstat(name); err == nil {
-		return exists(name)
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return because(ctx, err)
-	}
-	if err := write(c, name+half, sending{io.NewSectionReader(from, 0, size), moved}); err != nil {
-		return because(ctx, err)
-	}
-	if err := c.Rename(name+half, name); err != nil { // which replaces nothing
-		return because(ctx, err)
-	}
-	in, err := c.Open(name)
-	if err != nil {
-		return because(ctx, err)
-	}
-	defer in.Close()
-	same := &mirror{of: from, size: size, moved: moved}
-	if _, err := io.Copy(same, in); err != nil {
-		return because(ctx, err)
-	}
-	return same.whole()
-}
-
-// write writes a new file and has the server put it on its disk, where it can do that.
-func write(c connection, name string, from sending) error {
-	to, err := c.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL)
-	if err != nil {
-		return fmt.Errorf("%s cannot be created: %w", name, err)
-	}
-	_, err = to.ReadFrom(from)
-	if _, syncs := c.HasExtension("fsync@openssh.com"); err == nil && syncs {
-		err = to.Sync()
-	}
-	if err = errors.Join(err, to.Close()); err != nil {
-		c.Remove(name) // if this may not be done, half a file stays under a name that says so
-		return fmt.Errorf("%s cannot be written, maybe because the disk is full: %w", name, err)
-	}
-	return nil
+	return c.Close()
 }
 
 func (s *server) List(ctx context.Context) ([]File, error) {
+	found, err := s.find(ctx, filePrefix)
+	return backupsAmong(found), err
+}
+
+func (s *server) find(ctx context.Context, prefix string) ([]entry, error) {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	entries, err := c.ReadDirContext(ctx, s.url.Path)
+	found, err := c.entries(prefix)
+	return finished(found), err
+}
+
+// entries lists the files whose names begin with prefix, including those of unfinished uploads.
+func (c connection) entries(prefix string) ([]entry, error) {
+	all, err := c.ReadDir(c.to.dir)
 	if err != nil {
-		return nil, because(ctx, err)
+		return nil, c.failed("list", err)
 	}
-	files := []File{}
-	for _, e := range entries {
-		if f, ok := listedAs(e.Name(), e.Size()); ok && e.Mode().IsRegular() {
-			files = append(files, f)
+	var found []entry
+	for _, e := range all {
+		if strings.HasPrefix(e.Name(), prefix) && e.Mode().IsRegular() {
+			found = append(found, entry{e.Name(), e.Size()})
 		}
 	}
-	slices.SortFunc(files, newestFirst)
-	return files, nil
+	return found, nil
 }
-
-// A fetched file closes its connection.
-type fetched struct {
-	*sftp.File
-	c connection
-}
-
-func (f fetched) Close() error { return errors.Join(f.File.Close(), f.c.Close()) }
 
 func (s *server) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := checkFileName(name); err != nil {
@@ -192,10 +213,35 @@ func (s *server) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := c.Open(path.Join(s.url.Path, name))
+	in, err := c.open(name)
 	if err != nil {
 		c.Close()
-		return nil, because(ctx, err)
+		return nil, err
 	}
-	return fetched{f, c}, nil
+	in.end = c.end
+	return in, nil
+}
+
+func (c connection) open(name string) (receiving, error) {
+	f, err := c.Open(c.path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return receiving{}, absent(name)
+	} else if err != nil {
+		return receiving{}, c.failed("read", err)
+	}
+	// The library sends the requests for a large read at once, so a distant server is not waited for at each block.
+	return receiving{bufio.NewReaderSize(f, 1<<20), c.moved, func(err error) error { return c.failed("read", err) }, func() { f.Close() }}, nil
+}
+
+func (s *server) discard(ctx context.Context, name string) (gone bool) {
+	c, err := s.connect(ctx)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	found, err := c.entries(name) // with what an upload puts next to it
+	if err != nil {
+		found = []entry{{name: name}}
+	}
+	return !slices.ContainsFunc(found, func(e entry) bool { return c.Remove(c.path(e.name)) != nil })
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Stored is a file at one of this node's targets.
+// A Stored is a file at one of this node's destinations or, without File, a destination that cannot be listed.
 type Stored struct {
 	Target  string    `json:"target"`
 	File    string    `json:"file"`
@@ -22,33 +22,47 @@ type Stored struct {
 	Cluster string    `json:"cluster,omitempty"`
 	Node    string    `json:"node,omitempty"`
 	Created time.Time `json:"created,omitzero"`
-	Error   string    `json:"error,omitempty"` // why the file cannot be read
+	Error   string    `json:"error,omitempty"` // why it cannot be read
 }
 
 // listMost is how long a disk may take to list what is there.
 const listMost = 20 * time.Second
 
-// List finds the backups at this node's targets, also those of other nodes. It believes what the files say.
+// List finds the backups at this node's destinations, also those of other nodes. It believes what the files say. A destination
+// that fails does not hide the others: it has an entry with an Error and no File, and the error names all such destinations.
 func (b *Backups) List(ctx context.Context) ([]Stored, error) {
 	ctx, cancel := context.WithTimeout(ctx, listMost)
 	defer cancel()
-	found, errs := make([][]File, len(b.targets)), make([]error, len(b.targets))
+	found := make([][]Stored, len(b.targets))
 	var all sync.WaitGroup
 	for i, t := range b.targets {
 		all.Go(func() {
-			if found[i], errs[i] = t.list(ctx); errs[i] != nil {
-				errs[i] = acts.Refuse("the backups in %s cannot be listed: %w", t.Name, errs[i])
+			files, err := t.list(ctx)
+			if err != nil {
+				found[i] = []Stored{{Target: t.Name, Error: acts.Line(err.Error())}}
+			}
+			for _, f := range files {
+				found[i] = append(found[i], b.stored(t.Name, f))
 			}
 		})
 	}
 	all.Wait()
-	list := []Stored{}
-	for i, t := range b.targets {
-		for _, f := range found[i] {
-			list = append(list, b.stored(t.Name, f))
+	list := append([]Stored{}, slices.Concat(found...)...)
+	return list, Unlisted(list)
+}
+
+// Unlisted returns an error that says why destinations in a result of List could not be listed, if there are any.
+func Unlisted(list []Stored) error {
+	var reasons []string
+	for _, s := range list {
+		if s.File == "" {
+			reasons = append(reasons, fmt.Sprintf("the backups in %s cannot be listed: %s", s.Target, s.Error))
 		}
 	}
-	return list, cmp.Or(errs...)
+	if reasons == nil {
+		return nil
+	}
+	return acts.Refuse("%s", strings.Join(reasons, "; "))
 }
 
 // stored is what is known of a file. Of those that are not on a disk here, only the name is.
@@ -68,30 +82,48 @@ func (b *Backups) stored(place string, f File) Stored {
 }
 
 func (t *target) list(ctx context.Context) ([]File, error) {
-	type listed struct {
-		files []File
-		err   error
+	var files []File
+	err := within(ctx, t.Place, func() (err error) {
+		files, err = t.Place.List(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	done := make(chan listed, 1)
-	go func() {
-		files, err := t.Place.List(ctx)
-		done <- listed{files, err}
-	}()
+	return files, nil
+}
+
+// within stops waiting for f when ctx ends: a network file system may never answer. After an error, f may still be running.
+func within(ctx context.Context, p Place, f func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
 	select {
-	case l := <-done:
-		return l.files, l.err
+	case err := <-done:
+		return err
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%s does not answer: check the disk or the network", t)
+		return fmt.Errorf("%s does not answer: check the disk or the network", p)
 	}
+}
+
+// named finds a destination of this node.
+func (b *Backups) named(name string) (*target, error) {
+	var names []string
+	for _, t := range b.targets {
+		if t.Name == name {
+			return t, nil
+		}
+		names = append(names, t.Name)
+	}
+	return nil, acts.Refuse("node %s has no destination for backups with the name %q: it has %s", b.h.Name(), acts.Clipped(name), cmp.Or(strings.Join(names, ", "), "none"))
 }
 
 // Fetch gets a backup from one of this node's targets: "nas/keyferry-pki-node1-20261218T020000Z.tar", as List has it. The caller
 // closes the copy, which is on this node's disk.
 func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, error) {
 	place, name, _ := strings.Cut(stored, "/")
-	i := slices.IndexFunc(b.targets, func(t *target) bool { return t.Name == place })
-	if i < 0 {
-		return nil, 0, acts.Refuse("node %s has no place for backups with the name %q", b.h.Name(), acts.Clipped(place))
+	t, err := b.named(place)
+	if err != nil {
+		return nil, 0, err
 	}
 	type fetched struct {
 		f    *os.File
@@ -101,7 +133,7 @@ func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, er
 	done := make(chan fetched, 1)
 	go func() { // a network disk may never answer
 		var r fetched
-		in, err := b.targets[i].Open(ctx, name)
+		in, err := t.Open(ctx, name)
 		if r.err = err; err == nil {
 			defer in.Close()
 			r.f, r.size, r.err = b.Hold(in)
@@ -120,7 +152,7 @@ func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, er
 				r.f.Close()
 			}
 		}()
-		return nil, 0, fmt.Errorf("%s does not answer: %w", place, ctx.Err())
+		return nil, 0, acts.Refuse("the destination %s does not answer (%w): check the disk or the network, or choose a backup from another destination", place, ctx.Err())
 	}
 }
 

@@ -20,6 +20,7 @@ var actWords = map[string]string{
 	"backup.plan":       "Schedule of backups changed",
 	"backup.report":     "Backups reported",
 	"backup.create":     "Backup created",
+	"backup.test":       "Destination for backups tested",
 	"invite.add":        "Invitation created",
 	"invite.remove":     "Invitation withdrawn",
 	"node.admit":        "Node admitted",

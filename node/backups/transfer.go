@@ -1,0 +1,93 @@
+package backups
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+)
+
+// stallMost is how long nothing may move before a destination counts as hanging. Tests do not wait for that long.
+var stallMost = 5 * time.Minute
+
+// patient ends a context when nothing has moved for a while. Each call of moved puts that off.
+func patient(ctx context.Context) (_ context.Context, moved, end func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	most := stallMost
+	t := time.AfterFunc(most, func() {
+		cancel(fmt.Errorf("nothing has moved for %s: check the network and the server", most))
+	})
+	return ctx, func() { t.Reset(most) }, func() { t.Stop(); cancel(nil) }
+}
+
+// A sending is a file on its way to a destination.
+type sending struct {
+	*io.SectionReader
+	moved func()
+}
+
+func (s sending) Read(b []byte) (int, error) {
+	s.moved()
+	return s.SectionReader.Read(b)
+}
+
+func (s sending) ReadAt(b []byte, at int64) (int, error) {
+	s.moved()
+	return s.SectionReader.ReadAt(b, at)
+}
+
+// A receiving is a file on its way from a destination.
+type receiving struct {
+	in    io.Reader
+	moved func()
+	cause func(error) error
+	end   func()
+}
+
+func (r receiving) Read(b []byte) (int, error) {
+	n, err := r.in.Read(b)
+	r.moved()
+	if err != nil && err != io.EOF {
+		err = r.cause(err)
+	}
+	return n, err
+}
+
+func (r receiving) Close() error {
+	r.end()
+	return nil
+}
+
+// notReadBack says that a file was written, and could not be read back as it was.
+type notReadBack struct{ why error }
+
+func (e notReadBack) Error() string {
+	return "the file was written and is not good there: " + e.why.Error()
+}
+func (e notReadBack) Unwrap() error { return e.why }
+
+// readBack compares a stored file with the original, byte by byte.
+func readBack(stored io.Reader, original io.ReaderAt, size int64) error {
+	const advice = "check the disks of the destination, and whether another program changes files there"
+	got, want := make([]byte, 256<<10), make([]byte, 256<<10)
+	for at := int64(0); ; {
+		n, err := stored.Read(got)
+		expected := want[:min(int64(n), size-at)]
+		if _, err := original.ReadAt(expected, at); err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		at += int64(n)
+		switch {
+		case !bytes.Equal(got[:n], expected):
+			return notReadBack{errors.New("it was changed: " + advice)}
+		case err == io.EOF && at == size:
+			return nil
+		case err == io.EOF:
+			return notReadBack{fmt.Errorf("it has %d bytes instead of %d: %s", at, size, advice)}
+		case err != nil:
+			return notReadBack{err}
+		}
+	}
+}

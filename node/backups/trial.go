@@ -1,0 +1,146 @@
+package backups
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// A Trial is the result of testing a destination.
+type Trial struct {
+	Target  string      `json:"target"`
+	Address string      `json:"address"`
+	Good    bool        `json:"good"` // every step has passed
+	Steps   []TrialStep `json:"steps"`
+	Left    string      `json:"left,omitempty"` // the test file, if it could not be removed
+}
+
+// A TrialStep that has neither passed nor an error was not tried, because an earlier one failed.
+type TrialStep struct {
+	Name   string `json:"name"`
+	Passed bool   `json:"passed"`
+	Error  string `json:"error,omitempty"`
+}
+
+// testable is what a test needs of a destination. Its Put and List use the same methods.
+type testable interface {
+	reach(ctx context.Context) error
+	store(ctx context.Context, name string, from io.ReaderAt, size int64) error // and read it back
+	find(ctx context.Context, prefix string) ([]entry, error)
+	discard(ctx context.Context, name string) (gone bool)
+}
+
+var _ = []testable{Directory{}, new(objectStore), new(server)}
+
+const (
+	testAct    = "backup.test"
+	testPrefix = filePrefix + "test-" // so that a policy for the names of backups covers the test file
+	testText   = "Keyferry wrote this file to test a destination for backups. It is not a backup, and can be deleted.\n"
+	trialMost  = 40 * time.Second // longer than connecting may take, which has the better message
+)
+
+// Test tries the destination with this name, or each one if name is empty. The results say what is wrong with them: the error only
+// says why there was no test.
+func (b *Backups) Test(ctx context.Context, actor cluster.Actor, name string) ([]Trial, error) {
+	targets := b.targets
+	if name != "" {
+		t, err := b.named(name)
+		if err != nil {
+			return nil, err
+		}
+		targets = []*target{t}
+	}
+	var names []string
+	for _, t := range targets {
+		names = append(names, t.Name)
+	}
+	var trials []Trial
+	act := acts.Act{Actor: actor, Permission: cluster.MayMakeBackups, Name: testAct, Object: "node/" + b.h.Name(), Detail: strings.Join(names, ", ")}
+	err := b.h.Acts.DoLocally(ctx, act, func() error {
+		ctx, cancel := context.WithTimeout(ctx, trialMost)
+		defer cancel()
+		trials = make([]Trial, len(targets))
+		var all sync.WaitGroup
+		for i, t := range targets {
+			all.Go(func() { trials[i] = try(ctx, t.Name, t.Place, b.h.Name()) })
+		}
+		all.Wait()
+		return Failed(trials) // for the audit log
+	})
+	if trials != nil {
+		return trials, nil
+	}
+	return nil, err
+}
+
+// Failed returns an error that names the destinations which did not pass, if there are any.
+func Failed(trials []Trial) error {
+	var names []string
+	for _, t := range trials {
+		if !t.Good {
+			names = append(names, t.Target)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return fmt.Errorf("the test of %s failed", strings.Join(names, ", "))
+}
+
+// try connects, writes a small file, lists it, reads it back and removes it. The file has a new name each time, since nothing is
+// replaced, and one that no listing takes for a backup, since many destinations forbid deleting it.
+func try(ctx context.Context, name string, place Place, node string) Trial {
+	t := Trial{Target: name, Address: place.String(), Steps: []TrialStep{{Name: "connect"}, {Name: "write"}, {Name: "list"}, {Name: "read back"}}}
+	connect, write, list, read := &t.Steps[0], &t.Steps[1], &t.Steps[2], &t.Steps[3]
+	d, ok := place.(testable)
+	if !ok {
+		connect.end(errors.New("this kind of destination cannot be tested: create a backup instead"))
+		return t
+	}
+	if connect.end(within(ctx, place, func() error { return d.reach(ctx) })); !connect.Passed {
+		return t
+	}
+	file := testPrefix + node + "-" + strings.ToLower(rand.Text()[:8]) + ".txt"
+	err := within(ctx, place, func() error { return d.store(ctx, file, strings.NewReader(testText), int64(len(testText))) })
+	unread, written := errors.AsType[notReadBack](err)
+	if written {
+		write.end(nil)
+		read.end(unread.why)
+	} else if write.end(err); write.Passed {
+		read.end(nil)
+	}
+	list.end(within(ctx, place, func() error {
+		found, listing := d.find(ctx, file)
+		if listing == nil && err == nil && !slices.Contains(found, entry{file, int64(len(testText))}) {
+			return errors.New("the file that was just written is not in the list, so backups would not be found: check the right to list files, and caches in between")
+		}
+		return listing
+	}))
+	stays := within(ctx, place, func() error {
+		if !d.discard(ctx, file) {
+			return fs.ErrExist
+		}
+		return nil
+	})
+	if stays != nil && write.Passed {
+		t.Left = file
+	}
+	t.Good = write.Passed && list.Passed && read.Passed
+	return t
+}
+
+func (s *TrialStep) end(err error) {
+	if s.Passed = err == nil; err != nil {
+		s.Error = acts.Line(err.Error())
+	}
+}
