@@ -121,6 +121,7 @@ var free = map[string]string{
 	"signing.revoke": "it takes something away",
 	"backup.plan":    "it says when, not what", "backup.create": "a backup says nothing without the recovery code", "backup.test": "it writes a line of text", "backup.drill": "nothing is restored", "backup.open": "what it opens waits for backup.restore",
 	escrowMaster: "each act that wraps a key for it names it", "escrow.activate": "likewise", "escrow.default": "likewise", "escrow.create": "likewise", "escrow.master-gone": "no key needs it", escrowPut: "the key was wrapped, which is an act; no copy is replaced that a policy guards",
+	restoreDismiss:  "it ends a warning",
 	"custodian.put": "one's own passphrase", "account.password": "one's own password", "account.unlock": "it takes the password", "account.end-sessions": "whoever has the password comes back",
 	"factor.totp": "only the owner adds it", "factor.remove": "the password stays",
 	"approval.request": "it asks for the others", "approval.approve": "it is what policies ask for", "approval.reject": "it lets nothing pass", "approval.withdraw": "it lets nothing pass",

@@ -115,6 +115,9 @@ var kinds = map[string]kind{
 	"backup.card":      {func() Command { return new(PutBackupCard) }, 3, MayManageBackups, false},
 	"backup.card-gone": {func() Command { return new(RemoveBackupCard) }, 3, MayManageBackups, false},
 
+	restoreDismiss: {func() Command { return new(DismissItem) }, 4, MayManageBackups, true},
+	restoreFinish:  {func() Command { return new(FinishRestore) }, 4, MayReport, true},
+
 	escrowMaster:         {func() Command { return new(AddMaster) }, 3, MayManageEscrow, false},
 	"escrow.activate":    {func() Command { return new(ActivateMaster) }, 3, MayManageEscrow, false},
 	"escrow.master-gone": {func() Command { return new(RemoveMaster) }, 3, MayManageEscrow, false},

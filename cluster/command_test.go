@@ -225,6 +225,9 @@ func TestAuthorization(t *testing.T) {
 		"backup.card-gone":   {&RemoveBackupCard{Point: testCard(3)}, operators},
 		backupCards:          {&ProtectBackups{Need: 2, Cards: [][]byte{testCard(1), testCard(2)}, Lock: []byte("another"), Replaces: base.Backup.Cards.Digest()}, operators},
 
+		restoreDismiss: {&DismissItem{Item: ItemNodes, Reason: "one is enough"}, operators},
+		restoreFinish:  {&FinishRestore{}, nodes},
+
 		"account.lock":         {&ReportLock{Name: "anna", Tries: 10, Until: epoch.Add(time.Hour)}, nodes},
 		"account.unlock":       {&UnlockAccount{Name: "otto"}, operators},
 		"account.end-sessions": {&EndSessions{Name: "otto"}, operators},

@@ -17,6 +17,10 @@ type LostKey struct {
 	Label string `json:"label,omitempty"`
 	Use   string `json:"use,omitempty"`   // UseCA or UseOCSP; empty: another purpose
 	Bound bool   `json:"bound,omitempty"` // no node could take it out of its HSM
+
+	Uploaded  bool   `json:"uploaded,omitempty"`  // it is in the backup that was restored
+	Stored    string `json:"stored,omitempty"`    // or in this one, as far as the lost cluster knew: "destination/file"
+	Dismissed bool   `json:"dismissed,omitempty"` // the checklist does not wait for it
 }
 
 // remember keeps in s, which is being restored on one node, what the lost cluster had.

@@ -48,6 +48,12 @@ var refusals = map[string]refusal{
 	"certificate-expired":    {Expired, "the certificate expired on %s: use a current one"},
 	"no-factor":              {NotFound, "the account %q has no such %s"},
 
+	// The checklist after a restore.
+	"no-checklist":      {Conflict, "no checklist is open: the restore is finished, or the cluster was not restored"},
+	"dismissed-already": {Conflict, "the item %q of the checklist is dismissed already"},
+	"dismissals-full":   {Full, "the checklist has %s dismissals, which is the maximum: restore the other keys"},
+	"key-not-missing":   {Conflict, "the key %s of slot %q is not missing, or is dismissed already: look at the checklist again"},
+
 	// Approvals and policies. Sentences with a number have a form for one, and one for more.
 	"needs-approval":           {NeedsApproval, "this needs the approval of %s {person|people} with the role %s"},
 	"no-policy":                {Conflict, "no policy asks for approval of this: do it without a request"},

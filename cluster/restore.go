@@ -22,6 +22,9 @@ type Restored struct {
 	Nodes    []string            `json:"nodes,omitempty" since:"4"`     // members of the lost cluster, in order; the restored node may have one of these names
 	Slots    map[string]LostSlot `json:"slots,omitempty" since:"4"`     // of the lost cluster, by label
 	NewOwner bool                `json:"new_owner,omitempty" since:"4"` // the restore has replaced the owner certificate
+
+	Dismissed []Dismissal `json:"dismissed,omitempty" since:"4"` // items of the checklist, oldest first
+	Finished  time.Time   `json:"finished,omitzero" since:"4"`   // when no item was open any more
 }
 
 // Restoring says how a cluster goes on from a backup, on one new node. It is no command: there is nobody yet who could agree.
@@ -34,6 +37,8 @@ type Restoring struct {
 	From       string
 	Made       time.Time
 	Open       []string // accounts whose owners have proved their passwords
+
+	Keys []FoundKey // for the checklist
 }
 
 // What the trail calls a restore, and the creation of a backup.
@@ -94,6 +99,7 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 	if next.Protocol() >= protocolRestore { // that of the restored node, however old the backup is
 		next.Backup.After.NewOwner = r.Owner != nil
 		next.remember(s, r.Node.Name)
+		next.beginChecklist(s, r.Node.Name, r.Keys)
 	}
 	next.record(m, Entry{Act: actRestored, Object: "backup/" + r.Backup, Result: Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + plural(len(closed), "account") + " closed"})

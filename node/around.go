@@ -56,5 +56,15 @@ func aroundBackups(m *Member) backups.Around {
 // aroundRestores is what restores get of this node.
 func aroundRestores(m *Member) restore.Around {
 	return restore.Around{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
-		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys}
+		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp}
+}
+
+// modulesUp names the PKCS#11 modules that respond.
+func (n *Node) modulesUp() (names []string) {
+	for name, m := range n.ModuleHealth() {
+		if m.Up {
+			names = append(names, name)
+		}
+	}
+	return names
 }

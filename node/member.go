@@ -299,6 +299,7 @@ func (m *Member) run() {
 		m.Escrow.Follow,      // keys from escrow whose import has not begun
 		m.host.Acts.Flush,    // audit entries from a time without quorum
 		m.Backups.Watch,      // by schedule
+		m.Restores.Finish,    // the checklist after a restore
 		m.Trail.Watch,        // checks and signs the audit trail
 		m.Syslog.Watch,       // copies audit entries to the queue for syslog
 		m.Syslog.Send,        // sends what is in it

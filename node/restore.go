@@ -65,7 +65,7 @@ func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, pe
 			return err
 		}
 		m := c.From.Manifest
-		r := cluster.Restoring{Generation: cluster.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open}
+		r := cluster.Restoring{Generation: cluster.NewID(), Backup: m.ID, From: m.Node, Made: m.Created, Open: open, Keys: c.Keys}
 		var left unfinished
 		if same {
 			left.Seats, err = n.resumeHSM(ctx, &rec, c)

@@ -55,6 +55,7 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 		list = append(list, p)
 	}
 	list = append(list, cardPages(v, opened, text)...)
+	list = append(list, checklistPages(v, text)...)
 	return append(list, append(drillPages(v, text), recoveryCodeOf(recoveryCodeView{Code: "0123-4567"}, nil), recoveryCodeOf(recoveryCodeView{}, failed("code", text)))...)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/restore"
 	"github.com/labstack/echo/v4"
 )
 
@@ -60,6 +61,9 @@ func (c *call) backupForm() (s *sentBackup, err error) {
 	switch {
 	case s.file != nil && stored != "":
 		return s, invalid("Choose either a stored backup or a file, not both.")
+	case stored == restore.Uploaded:
+		s.file, s.size, err = c.m.Restores.OpenUploaded()
+		return s, err
 	case stored != "":
 		s.file, s.size, err = c.m.Backups.Fetch(c.Request().Context(), stored)
 		return s, err

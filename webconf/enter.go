@@ -58,7 +58,7 @@ func loginPage(c *call) error {
 	}
 	next := localPath(c.QueryParam("next"))
 	if c.actor.Kind != "" {
-		return c.redirect(next)
+		return c.redirect(c.landing(next))
 	}
 	_, err := c.Cookie(c.srv.sessions.cookie)
 	if err == nil && c.Request().Header.Get("Sec-Fetch-Site") != "cross-site" {
@@ -93,7 +93,7 @@ func login(c *call) error {
 	if err := c.startSession(l); err != nil {
 		return err
 	}
-	return c.redirect(next)
+	return c.redirect(c.landing(next))
 }
 
 func logout(c *call) error {

@@ -28,7 +28,7 @@ More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: list(a, at("/backups"), backupsTable),
 	})
-	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupTest(), a.backupVerify(), a.backupPlan(), a.backupRestore(), a.backupDrill(), a.backupCards())
+	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupTest(), a.backupVerify(), a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards())
 	return c
 }
 
@@ -273,12 +273,13 @@ func (a *app) backupRestore() *cobra.Command {
 	var yes bool
 	var keys keysFromBackup
 	c := &cobra.Command{
-		Use:   "restore FILE (--slot LABEL | --all-slots | --as ACCOUNT)",
+		Use:   "restore (FILE | --uploaded) (--slot LABEL | --all-slots | --as ACCOUNT)",
 		Short: "Restore keys from a backup, or a lost cluster on this new node",
 		Long: `With --slot or --all-slots, restore keys to the tokens of this node. The slots must exist and be
 open. It asks for the recovery code. Existing keys are skipped, and nothing is overwritten, so you can
 repeat it. Keys that somebody has deleted on this node are restored only with --key or --deleted, and
-keys that were destroyed on every node only with --destroyed.
+keys that were destroyed on every node only with --destroyed. A slot that is closed or waits for approval
+does not stop the others: the command names it, and fails.
 
 With --as, restore a cluster of which no node is left. Run this on a node that does not belong to a cluster
 yet. It asks for the recovery code and for the password of each account that --as names, as it was
@@ -286,9 +287,9 @@ when the backup was created. At least one of them must be a security officer.
 
 All other accounts are disabled until a security officer enables them. Then invite more nodes.`,
 		Example: "  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --slot IssuingCA --key ca-2027\n  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --as anna",
-		Args:    cobra.ExactArgs(1),
+		Args:    keys.args,
 		RunE: func(c *cobra.Command, args []string) error {
-			from, err := backupAt(args[0], keys.from)
+			from, err := keys.source(args)
 			if err != nil {
 				return err
 			}

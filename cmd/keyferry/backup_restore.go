@@ -21,7 +21,7 @@ type keysFromBackup struct {
 	slots, keys                            []string
 	from                                   string // place where the node stores the backup
 	all, dryRun, deleted, destroyed, other bool
-	reader                                 bool
+	uploaded, reader                       bool
 	cards                                  cardFlags
 }
 
@@ -35,9 +35,31 @@ func (q *keysFromBackup) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&q.other, "other-cluster", false, "accept keys from a backup of another cluster")
 	c.Flags().StringVar(&q.from, "from", "", "restore keys from a backup that this node stores in the `place` with this name; \"keyferry backup list\" shows them")
 	c.Flags().BoolVar(&q.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
+	c.Flags().BoolVar(&q.uploaded, "uploaded", false, "restore keys from the backup from which this node has restored the cluster, instead of FILE")
 	q.cards.library(c)
+	c.MarkFlagsMutuallyExclusive("uploaded", "from")
+	c.MarkFlagsMutuallyExclusive("uploaded", "as")
 	c.MarkFlagsMutuallyExclusive("slot", "all-slots", "as")
 	c.MarkFlagsMutuallyExclusive("from", "as")
+}
+
+// args checks that a backup is named once.
+func (q *keysFromBackup) args(c *cobra.Command, args []string) error {
+	switch {
+	case !q.uploaded:
+		return cobra.ExactArgs(1)(c, args)
+	case len(args) > 0:
+		return errors.New("give either a file or --uploaded, not both")
+	}
+	return nil
+}
+
+// source finds the backup that args has checked.
+func (q *keysFromBackup) source(args []string) (backupSource, error) {
+	if q.uploaded {
+		return backupSource{stored: restore.Uploaded}, nil
+	}
+	return backupAt(args[0], q.from)
 }
 
 // wanted reports whether keys are to be restored, and not a cluster.

@@ -29,8 +29,8 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf"},
-	"webconf":                  {"assets", "cluster", "hsm", "identity", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/checklist", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf"},
+	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/checklist", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "node/acts", "node/codefiles", "node/store", "syncpkg"},
 	"node/approvals":           {"cluster", "node/acts", "node/coverage", "node/people"},
@@ -43,7 +43,7 @@ var house = map[string][]string{
 	"node/hsms":                {"cluster", "node/acts", "node/store"},
 	"node/signing":             {"cluster", "hsm", "node/acts", "node/issuing", "node/keyforms", "node/people"},
 	"node/settings":            {"cluster", "node/acts"},
-	"node/restore":             {"backup", "card", "cluster", "hsm", "identity", "node/acts", "node/backups", "node/coverage", "node/drills", "node/keyforms", "node/keysync", "node/people", "node/store", "node/tokens", "syncpkg"},
+	"node/restore":             {"backup", "card", "cluster", "hsm", "identity", "internal/checklist", "node/acts", "node/backups", "node/coverage", "node/drills", "node/keyforms", "node/keysync", "node/people", "node/store", "node/tokens", "syncpkg"},
 	"node/keysync":             {"cluster", "cluster/retry", "hsm", "identity", "internal/entries", "internal/reconcile", "node/acts", "node/coverage", "node/inventory", "node/journal", "node/keyforms", "node/store", "node/tokens", "syncpkg"},
 	"node/custody":             {"cluster", "node/acts", "node/coverage", "node/nodekey", "node/people", "node/slots", "node/tokens"},
 	"node/slots":               {"cluster", "hsm", "identity", "node/acts", "node/apps", "node/coverage", "node/keyforms", "node/store", "node/tokens", "syncpkg"},
@@ -63,6 +63,7 @@ var house = map[string][]string{
 	"internal/reconcile":       {},
 	"internal/reconcile/model": {"internal/reconcile"},
 	"internal/browsertest":     {},
+	"internal/checklist":       {"cluster", "node/acts"},
 	"internal/seed":            {},
 	"internal/testreport":      {},
 	"node/store":               {},
@@ -85,7 +86,7 @@ var house = map[string][]string{
 	"cluster/link":             {"cluster/retry"},
 	"cluster/link/linktest":    {},
 	"webconf/paths":            {},
-	"webconf/situation":        {"cluster", "hsm", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
+	"webconf/situation":        {"cluster", "hsm", "internal/checklist", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
 }
 
 // owners of large libraries. What belongs to a package belongs to its parts, too.

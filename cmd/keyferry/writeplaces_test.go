@@ -165,6 +165,8 @@ var writing = map[string]string{
 	"node/keysync KeepFile":  "package made",
 	"node/codefiles putAt":   "pin-source written, pin-source placed",
 
+	"node/restore keepUploaded": "before a restore is decided: people begin again, and the next attempt overwrites it",
+
 	"node finishRestore":     "restored state",
 	"node/backups nameless":  "backup made; a backup that was brought is in a file without a name",
 	"node/backups storeFile": "backup stored",

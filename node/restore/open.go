@@ -129,10 +129,17 @@ type backedUp struct {
 }
 
 // readKeys checks a backup as a whole, whose it is, and each package with keys.
-func readKeys(from io.ReaderAt, size int64, code *backup.Code, slots []string) (b backedUp, err error) {
-	if b.file, err = backup.Read(from, size); err != nil {
-		return b, err
+func readKeys(from io.ReaderAt, size int64, code *backup.Code, slots []string) (backedUp, error) {
+	file, err := backup.Read(from, size)
+	if err != nil {
+		return backedUp{}, err
 	}
+	return keysOf(file, code, slots)
+}
+
+// keysOf is readKeys for a file that was read.
+func keysOf(file *backup.File, code *backup.Code, slots []string) (b backedUp, err error) {
+	b.file = file
 	if err := b.file.Believe(code); err != nil {
 		return b, err
 	}

@@ -36,6 +36,9 @@ type Around struct {
 	AdminModule func() string              // its module
 	PackageLife func() time.Duration
 	MemberKeys  func(now time.Time) syncpkg.Trust // believes what a member has signed
+
+	Dir     string          // of the node's data
+	Modules func() []string // the PKCS#11 modules that respond
 }
 
 // Slots are the slots of this node.

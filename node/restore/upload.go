@@ -205,6 +205,9 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 	if err := lives(ctx, c.State, u.around.PeerAddress); err != nil {
 		return err
 	}
+	if err := u.keep(c); err != nil {
+		return err
+	}
 	c.Decided = u.forget
 	return decide(c, open)
 }
@@ -231,6 +234,7 @@ type Contents struct {
 	State   *cluster.State
 	Secrets backups.Secrets // of the node that created it
 	Code    *backup.Code
+	Keys    []cluster.FoundKey // which backups have the keys
 
 	Decided func() // forgets the backup: the node goes on with it
 }

@@ -83,3 +83,6 @@ var Functions = template.FuncMap{
 	"receiptPath":     Receipt,
 	"drillPath":       Drill,
 }
+
+// Checklist is the page that finishes the restore of a cluster.
+const Checklist = "/backups/checklist"

@@ -92,7 +92,7 @@ func (v *Situation) backupProblems() []Problem {
 		return Problem{severity, text, remedy, "/backups", "Show backups"}
 	}
 	var list []Problem
-	if n := len(b.Still); n > 0 {
+	if n := len(b.Still); n > 0 && len(b.After.Nodes) == 0 { // a restore by an older program has no checklist
 		list = append(list, Problem{Info, fmt.Sprintf("%s %s disabled since the cluster was restored: %s.", words.Plural(n, "account"), words.Are(n), words.And(b.Still)), "Enable the accounts that are still needed, and remove the others.", "/backups/accounts", "Show accounts"})
 	}
 	if b.Code == nil {

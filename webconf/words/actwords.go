@@ -13,6 +13,8 @@ var actWords = map[string]string{
 	"cluster.create":    "Cluster created",
 	"cluster.force":     "Node forced to continue without a majority",
 	"cluster.restore":   "Cluster restored from a backup",
+	"restore.dismiss":   "Item of the restore checklist dismissed",
+	"restore.finish":    "Restore checklist finished",
 	"backup.code":       "Recovery code created or confirmed",
 	"backup.card":       "Smart card for backups registered, or given to another person",
 	"backup.card-gone":  "Smart card for backups removed",

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) backupChecklist() *cobra.Command {
+	c := a.dataFlag(&cobra.Command{
+		Use:   "checklist",
+		Short: "Show what is left to do after the cluster was restored",
+		Long: `Show the checklist of the last restore: modules, slots, keys, accounts, signing clients, other nodes,
+the owner certificate and a fresh backup. The status has a problem until each item is done or dismissed.
+More in docs/guides/after-a-restore.md.`,
+		Args: cobra.NoArgs,
+		RunE: list(a, at("/backups/checklist"), checklistTable),
+	})
+	c.AddCommand(a.dismissItem())
+	return c
+}
+
+func checklistTable(l checklist.List, row func(...any)) {
+	row("ITEM", "STATE", "")
+	for _, item := range l.Items {
+		row(item.Name, item.State, item.Summary)
+		for _, t := range item.Left {
+			name := t.Name
+			if t.Fingerprint != "" {
+				name += fmt.Sprintf(" (slot %s, %s)", t.Slot, t.Fingerprint)
+			} else if t.Slot != "" && t.Slot != t.Name {
+				name += fmt.Sprintf(" (slot %s)", t.Slot)
+			}
+			row("", "", "- "+name+": "+t.Text)
+		}
+		for _, d := range item.Dismissals {
+			what := "dismissed"
+			if d.Keys > 0 {
+				what = fmt.Sprintf("%s of slot %s dismissed", count(d.Keys, "key"), d.Slot)
+			}
+			row("", "", fmt.Sprintf("- %s by %s at %s: %s", what, d.By, d.Time.UTC().Format(time.RFC3339), d.Reason))
+		}
+	}
+	row("")
+	switch {
+	case l.Open == 0:
+		row("The restore is finished.")
+	case l.Uploaded && l.Item("keys").Needs(checklist.RestoreKey):
+		row(`To restore keys from the uploaded backup, run "keyferry backup restore --uploaded --all-slots".`)
+	default:
+		row(`To end an item without doing it, run "keyferry backup checklist dismiss".`)
+	}
+}
+
+func (a *app) dismissItem() *cobra.Command {
+	var keys []string
+	var slot, reason string
+	c := &cobra.Command{
+		Use:   "dismiss ITEM --reason TEXT",
+		Short: "End an item of the checklist without doing it",
+		Long: `End an item of the checklist without doing it. The audit log records who did that, and why. ITEM is
+modules, slots, keys, accounts, clients, nodes, owner or backup. Dismiss the item owner when everybody
+has the new owner certificate.
+
+For keys, name them with --key, or give only --slot for all missing keys of that slot. The item stays
+open while other keys are missing.`,
+		Example: "  keyferry backup checklist dismiss nodes --reason \"two nodes are enough\"\n  keyferry backup checklist dismiss keys --key test-2025 --reason \"no longer used\"",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			d := checklist.Dismissal{Item: args[0], Reason: reason}
+			for _, name := range keys {
+				if name == "" { // an empty variable in a script must not select the whole slot
+					return errors.New("--key is empty: give the label or fingerprint of a key")
+				}
+				d.Keys = append(d.Keys, checklist.Key{Slot: slot, Name: name})
+			}
+			if len(keys) == 0 && slot != "" {
+				d.Keys = []checklist.Key{{Slot: slot}}
+			}
+			l, err := post[checklist.List](c.Context(), a.client(), "/backups/checklist/dismiss", d)
+			if err != nil {
+				return err
+			}
+			return a.print(l, func(row func(...any)) { checklistTable(l, row) })
+		},
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`text` that says why, for the audit log")
+	c.Flags().StringArrayVar(&keys, "key", nil, "`label` or fingerprint of a missing key; can be repeated")
+	c.Flags().StringVar(&slot, "slot", "", "`label` of the slot of the keys")
+	return a.dataFlag(c)
+}

@@ -1,0 +1,149 @@
+// Package checklist derives from the replicated state what is left to do after a cluster was restored from a backup.
+package checklist
+
+import (
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// State is how far an item is.
+type State string
+
+// The states of an item.
+const (
+	Open      State = "open"
+	Done      State = "done"
+	Dismissed State = "dismissed"
+)
+
+// A List is the checklist of the last restore.
+type List struct {
+	Restored time.Time `json:"restored"`
+	By       string    `json:"by"`
+	Backup   string    `json:"backup"` // its ID
+	From     string    `json:"from"`   // node that created it
+	Made     time.Time `json:"made"`
+	Finished time.Time `json:"finished,omitzero"`
+	Uploaded bool      `json:"uploaded"` // the node that answers has kept the file
+	Open     int       `json:"open"`     // number of open items
+	Items    []Item    `json:"items"`
+}
+
+// An Item is one step of the checklist.
+type Item struct {
+	Name       string              `json:"name"` // cluster.ItemModules, ...
+	Title      string              `json:"title"`
+	State      State               `json:"state"`
+	Summary    string              `json:"summary"`
+	Left       []Task              `json:"left"` // of an open item
+	Dismissals []cluster.Dismissal `json:"dismissals,omitempty"`
+}
+
+// A Task is one thing that is left of an item.
+type Task struct {
+	Name        string `json:"name"` // of a module, slot, key, account, client or node
+	Slot        string `json:"slot,omitempty"`
+	Node        string `json:"node,omitempty"`        // where it is done; empty: on any
+	Fingerprint string `json:"fingerprint,omitempty"` // of a key
+	Need        Need   `json:"need"`
+	Text        string `json:"text"`
+}
+
+// Need is the kind of action that a task takes.
+type Need string
+
+// The kinds of actions.
+const (
+	AddModule    Need = "add-module"
+	CreateSlot   Need = "create-slot"
+	OpenSlot     Need = "open-slot"
+	AdmitToken   Need = "admit-token"
+	ShareCode    Need = "share-code"
+	RestoreKey   Need = "restore-key"   // from the uploaded file
+	OtherBackup  Need = "other-backup"  // the uploaded file does not have the key
+	VendorBackup Need = "vendor-backup" // the key could not leave its HSM
+	Enable       Need = "enable-account"
+	Resume       Need = "resume-client"
+	Join         Need = "join"
+	Distribute   Need = "distribute-owner"
+	BackUp       Need = "back-up"
+	Wait         Need = "wait" // for other items
+)
+
+// A rule derives one item.
+type rule struct {
+	name, title string
+	done        string // the summary when nothing is left
+	left        func(facts) (tasks []Task, summary string)
+}
+
+var rules = []rule{
+	{cluster.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", facts.modules},
+	{cluster.ItemSlots, "Slots", "Every slot has a token.", facts.slots},
+	{cluster.ItemKeys, "Keys", "No key of the lost cluster is missing.", facts.keys},
+	{cluster.ItemAccounts, "Accounts", "No account is disabled because of the restore.", facts.accounts},
+	{cluster.ItemClients, "Signing clients", "No signing client is suspended.", facts.clients},
+	{cluster.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", facts.nodes},
+	{cluster.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", facts.owner},
+	{cluster.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", facts.backup},
+}
+
+// Exists reports whether a cluster has a checklist, finished or not.
+func Exists(s *cluster.State) bool { return s.Backup.After != nil && len(s.Backup.After.Nodes) > 0 }
+
+// Of returns the checklist of a cluster for which Exists is true. running names the PKCS#11 modules that respond on this node.
+func Of(s *cluster.State, running []string) List {
+	f := facts{s: s, after: s.Backup.After, running: running}
+	l := List{Restored: f.after.Time, By: f.after.By, Backup: f.after.Backup, From: f.after.From, Made: f.after.Made, Finished: f.after.Finished}
+	for _, r := range rules {
+		item := Item{Name: r.name, Title: r.title, State: Done, Summary: r.done, Left: []Task{}, Dismissals: f.dismissals(r.name)}
+		var tasks []Task
+		var summary string
+		if s.Unfinished() {
+			tasks, summary = r.left(f)
+		}
+		switch {
+		case len(tasks) > 0 && !f.dismissed(r.name):
+			item.State, item.Summary, item.Left = Open, summary, tasks
+			l.Open++
+		case len(item.Dismissals) == 0:
+		case r.name == cluster.ItemKeys:
+			item.State, item.Summary = Dismissed, "Each key of the lost cluster is restored or dismissed."
+		case len(tasks) > 0 || !s.Unfinished():
+			item.State, item.Summary = Dismissed, summary
+		}
+		l.Items = append(l.Items, item)
+	}
+	return l
+}
+
+// Item returns the item with a name, or the zero Item.
+func (l List) Item(name string) Item {
+	if i := slices.IndexFunc(l.Items, func(i Item) bool { return i.Name == name }); i >= 0 {
+		return l.Items[i]
+	}
+	return Item{}
+}
+
+// Needs reports whether a task of the item takes an action.
+func (i Item) Needs(n Need) bool {
+	return slices.ContainsFunc(i.Left, func(t Task) bool { return t.Need == n })
+}
+
+// facts is what the items are derived from.
+type facts struct {
+	s       *cluster.State
+	after   *cluster.Restored
+	running []string
+}
+
+func (f facts) dismissals(item string) []cluster.Dismissal {
+	return slices.DeleteFunc(slices.Clone(f.after.Dismissed), func(d cluster.Dismissal) bool { return d.Item != item })
+}
+
+// dismissed reports whether an item is dismissed as a whole, which keys never are.
+func (f facts) dismissed(item string) bool {
+	return item != cluster.ItemKeys && len(f.dismissals(item)) > 0
+}

@@ -1,0 +1,179 @@
+package checklist
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// lostSlots returns the slots of the lost cluster that nobody has removed since, by label.
+func (f facts) lostSlots() (list []cluster.LostSlot) {
+	for _, label := range slices.Sorted(maps.Keys(f.after.Slots)) {
+		if _, exists := f.s.Slots[label]; exists {
+			list = append(list, f.after.Slots[label])
+		}
+	}
+	return list
+}
+
+// listed reports whether a node has opened its token in a slot since the restore, and has read it.
+func (f facts) listed(slot string) bool {
+	for _, inv := range f.s.Keys[slot] {
+		if !inv.Reported.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+func (f facts) modules() (tasks []Task, summary string) {
+	if f.dismissed(cluster.ItemSlots) {
+		return nil, ""
+	}
+	waiting := map[string][]string{}
+	for _, lost := range f.lostSlots() {
+		if lost.Module != "" && !f.listed(lost.Label) && !slices.Contains(f.running, lost.Module) {
+			waiting[lost.Module] = append(waiting[lost.Module], lost.Label)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(waiting)) {
+		tasks = append(tasks, Task{Name: name, Need: AddModule,
+			Text: fmt.Sprintf("It had the tokens of %s. Add it to this node, or use another module for them.", some(waiting[name]))})
+	}
+	return tasks, summarize(tasks, "PKCS#11 module", "not running on this node")
+}
+
+func (f facts) slots() (tasks []Task, summary string) {
+	for _, lost := range f.lostSlots() {
+		seats := slices.Collect(maps.Values(f.s.Slots[lost.Label].Seats))
+		t := Task{Name: lost.Label, Slot: lost.Label}
+		switch {
+		case len(seats) == 0:
+			t.Need, t.Text = CreateSlot, fmt.Sprintf("No node has a token in it. It was in %s mode.", lost.Mode)
+		case !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return !s.Waits }):
+			t.Need, t.Text = AdmitToken, "Its token gets no keys until a security officer lets it take part."
+		case !f.listed(lost.Label):
+			t.Need, t.Text = OpenSlot, "Its token has not been read since the restore. Activate the slot if it is closed."
+		case lost.Mode == cluster.Shared && !slices.ContainsFunc(seats, func(s cluster.Seat) bool { return s.Mode == cluster.Shared }):
+			t.Need, t.Text = ShareCode, "Custodians shared its code. Give them the code of the new token."
+		default:
+			continue
+		}
+		tasks = append(tasks, t)
+	}
+	return tasks, summarize(tasks, "slot", "not ready")
+}
+
+func (f facts) keys() (tasks []Task, summary string) {
+	for label, lost := range f.after.Slots {
+		for fp, k := range lost.Keys {
+			if !k.Dismissed && !f.s.KeyRestored(label, fp) {
+				t := Task{Name: cmp.Or(k.Label, acts.Short(fp)), Slot: label, Fingerprint: fp}
+				t.Need, t.Text = f.wayBack(label, fp, k)
+				tasks = append(tasks, t)
+			}
+		}
+	}
+	order := []Need{OtherBackup, VendorBackup, OpenSlot, RestoreKey} // what is easily overlooked comes first
+	slices.SortFunc(tasks, func(a, b Task) int {
+		return cmp.Or(slices.Index(order, a.Need)-slices.Index(order, b.Need), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Fingerprint, b.Fingerprint))
+	})
+	return tasks, summarize(tasks, "key", "not restored")
+}
+
+// wayBack says how a key can be restored.
+func (f facts) wayBack(slot, fp string, k cluster.LostKey) (Need, string) {
+	for _, inv := range f.s.Keys[slot] {
+		if _, had := inv.Keys[fp]; had {
+			return OpenSlot, "It was on the token when the backup was created. Activate the slot, so that the node can check that."
+		}
+	}
+	switch destination, file, _ := strings.Cut(k.Stored, "/"); {
+	case k.Uploaded:
+		return RestoreKey, "It is in the uploaded backup."
+	case k.Stored != "":
+		return OtherBackup, fmt.Sprintf("It is not in the uploaded backup. Open %s, which the lost cluster stored in %s.", file, destination)
+	case k.Bound:
+		return VendorBackup, "It could not leave its HSM, so it is in no backup of Keyferry. Restore it with the tools of the HSM."
+	}
+	return OtherBackup, "It is not in the uploaded backup: its slot was closed, or only another node had it. Open an older backup, or one of another node."
+}
+
+func (f facts) accounts() (tasks []Task, summary string) {
+	for _, name := range f.s.StillClosed() {
+		tasks = append(tasks, Task{Name: name, Need: Enable, Text: "Enable it, or remove it if the person has left."})
+	}
+	return tasks, summarize(tasks, "account", "disabled since the cluster was restored")
+}
+
+func (f facts) clients() (tasks []Task, summary string) {
+	for _, name := range f.s.SuspendedClients() {
+		tasks = append(tasks, Task{Name: name, Slot: f.s.SigningClients[name].Slot, Need: Resume, Text: "Resume it, or revoke it if it was revoked after the backup."})
+	}
+	return tasks, summarize(tasks, "signing client", "suspended")
+}
+
+// nodes counts members, because new machines may have other names. A slot is to have as many tokens as before.
+func (f facts) nodes() (tasks []Task, summary string) {
+	members := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Nodes)), func(name string) bool { return f.s.Nodes[name].Status != cluster.Connected })
+	if n := len(f.after.Nodes) - len(members); n > 0 {
+		summary = fmt.Sprintf("The cluster has %d of its %s.", len(members), acts.Plural(len(f.after.Nodes), "node"))
+		tasks = append(tasks, Task{Name: acts.Plural(n, "more node"), Need: Join,
+			Text: fmt.Sprintf("The lost cluster had %s. If one of those machines still exists, clear its data directory before it joins.", some(f.after.Nodes))})
+	}
+	for _, lost := range f.lostSlots() {
+		slot := f.s.Slots[lost.Label]
+		if len(slot.Seats) == 0 || len(slot.Vacant) == 0 { // a slot without any token has its own item
+			continue
+		}
+		for _, node := range members {
+			if _, seated := slot.Seats[node]; !seated {
+				summary = cmp.Or(summary, "Some slots have fewer tokens than before.")
+				tasks = append(tasks, Task{Name: node, Node: node, Slot: lost.Label, Need: CreateSlot,
+					Text: fmt.Sprintf("It has no token in this slot, which has %d of its %d tokens.", len(slot.Seats), len(slot.Seats)+len(slot.Vacant))})
+			}
+		}
+	}
+	return tasks, summary
+}
+
+// owner stays open until a person dismisses it: no node can see who has the certificate.
+func (f facts) owner() (tasks []Task, summary string) {
+	if !f.after.NewOwner {
+		return nil, ""
+	}
+	add := func(name, text string) { tasks = append(tasks, Task{Name: name, Need: Distribute, Text: text}) }
+	if clients := slices.Sorted(maps.Keys(f.s.SigningClients)); len(clients) > 0 {
+		add("Signing clients", fmt.Sprintf("They verify the nodes with it: %s.", some(clients)))
+	}
+	add("Browsers and monitoring", "They verify WebConf and the metrics with it.")
+	add("Auditors and backup operators", "They verify new audit logs, backups, packages and receipts with it. Older files still need the old certificate.")
+	return tasks, "The cluster has a new owner certificate."
+}
+
+// summarize is a sentence such as "2 slots are not ready: ca, tls."
+func summarize(tasks []Task, noun, state string) string {
+	var names []string
+	for _, t := range tasks {
+		names = append(names, t.Name)
+	}
+	verb := "are"
+	if len(tasks) == 1 {
+		verb = "is"
+	}
+	return fmt.Sprintf("%s %s %s: %s.", acts.Plural(len(tasks), noun), verb, state, some(names))
+}
+
+// some lists the first names, and counts the others.
+func some(names []string) string {
+	const most = 5
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,70 @@
+package restore
+
+import (
+	"context"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// Checklist returns what is left to do after the last restore of the cluster.
+func (rs *Restores) Checklist() (checklist.List, error) {
+	s := rs.h.State()
+	if !checklist.Exists(s) {
+		return checklist.List{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: "there is no checklist: it begins when a cluster is restored from a backup"})
+	}
+	l := checklist.Of(s, rs.around.Modules())
+	l.Uploaded = rs.HasUploaded()
+	return l, nil
+}
+
+// Dismiss ends an item of the checklist, or some of its keys, without doing it.
+func (rs *Restores) Dismiss(ctx context.Context, actor cluster.Actor, d checklist.Dismissal) error {
+	l, err := rs.Checklist()
+	if err != nil {
+		return err
+	}
+	commands, err := l.Commands(d)
+	if err != nil {
+		return err
+	}
+	for _, c := range commands {
+		if _, err := rs.h.Cluster.Apply(ctx, c, actor); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checklistPause is the longest time between two looks at the checklist: modules come up without a change of the state.
+const checklistPause = 5 * time.Second
+
+// Finish tells the cluster when no item of the checklist is open any more, and then deletes the uploaded backup. It returns after
+// that: another restore begins with a new node.
+func (rs *Restores) Finish(ctx context.Context) {
+	for {
+		s, changed := rs.h.Cluster.Watch()
+		switch {
+		case s.Nodes[rs.h.Name()].Status != cluster.Connected: // a node that joins has not seen everything yet
+		case !s.Unfinished():
+			err := removeUploaded(rs.around.Dir)
+			if err == nil {
+				return
+			}
+			rs.h.Log.Error("the uploaded backup cannot be deleted", "error", err)
+		case checklist.Of(s, rs.around.Modules()).Open == 0:
+			if _, err := rs.h.Cluster.Apply(ctx, &cluster.FinishRestore{}, rs.h.Self()); err != nil {
+				rs.h.Log.Info("the cluster does not know yet that the restore is finished", "error", err)
+				changed = nil // a refusal changes the state, too
+			}
+		}
+		select {
+		case <-changed:
+		case <-time.After(checklistPause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,157 @@
+package webconf
+
+import (
+	"net/url"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// checklistRoutes is the page that finishes the restore of a cluster.
+func checklistRoutes() []route {
+	return []route{
+		{get, paths.Checklist, cluster.MayView, checklistPage, none},
+		{post, paths.Checklist, cluster.MayManageBackups, dismissItem, chosen},
+	}
+}
+
+func apiChecklistRoutes() []route {
+	return []route{
+		{get, v1 + paths.Checklist, cluster.MayView, answer(apiChecklist), none},
+		{post, v1 + paths.Checklist + "/dismiss", cluster.MayManageBackups, answerTo(apiDismissItem), chosen},
+	}
+}
+
+// landing is where a person goes after logging in: to the checklist of an unfinished restore, unless they asked for a page.
+func (c *call) landing(next string) string {
+	if next = localPath(next); next == "/" && c.m.State().Unfinished() {
+		return paths.Checklist
+	}
+	return next
+}
+
+type checklistView struct {
+	checklist.List
+	Cards  []itemCard
+	Owner  string // fingerprint of the owner certificate
+	Stored string // names the uploaded file in a form
+}
+
+type itemCard struct {
+	checklist.Item
+	Mark words.Mark
+	Rows []taskRow
+	More int // tasks that are not shown
+}
+
+type taskRow struct {
+	checklist.Task
+	Path, Action string // of the page where it is done
+}
+
+// mostTasks is how many tasks of one item the page lists.
+const mostTasks = 100
+
+func newChecklistView(v *situation.Situation, l checklist.List, owner string) checklistView {
+	view := checklistView{List: l, Owner: owner, Stored: restore.Uploaded}
+	for _, item := range l.Items {
+		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-mostTasks)}
+		for _, t := range item.Left[:len(item.Left)-card.More] {
+			row := taskRow{Task: t}
+			if row.Path, row.Action = taskLink(t); t.Node != "" {
+				row.Path = v.PageOn(t.Node, row.Path)
+			}
+			card.Rows = append(card.Rows, row)
+		}
+		view.Cards = append(view.Cards, card)
+	}
+	return view
+}
+
+func itemMark(item checklist.Item) words.Mark {
+	switch {
+	case item.State == checklist.Done:
+		return words.Mark{Tone: "ok", Icon: "ok", Word: "Done"}
+	case item.State == checklist.Dismissed && item.Name == cluster.ItemOwner:
+		return words.Mark{Tone: "mute", Icon: "ok", Word: "Confirmed"}
+	case item.State == checklist.Dismissed:
+		return words.Mark{Tone: "mute", Icon: "minus", Word: "Dismissed"}
+	case item.Needs(checklist.Wait):
+		return words.Mark{Tone: "mute", Icon: "wait", Word: "Waiting"}
+	}
+	return words.Mark{Tone: "warn", Icon: "warn", Word: "Open"}
+}
+
+// taskLink returns the page of a task, where each task of an item has its own.
+func taskLink(t checklist.Task) (path, action string) {
+	switch t.Need {
+	case checklist.CreateSlot:
+		return "/new-slot?label=" + url.QueryEscape(t.Slot), "Create slot"
+	case checklist.OpenSlot, checklist.AdmitToken:
+		return paths.Slot(t.Slot), "Show slot"
+	case checklist.ShareCode:
+		return paths.Custody(t.Slot), "Choose custodians"
+	}
+	return "", ""
+}
+
+func checklistPage(c *call) error { return showChecklist(c, nil) }
+
+func showChecklist(c *call, f *form) error {
+	l, err := c.m.Restores.Checklist()
+	if err != nil {
+		return err
+	}
+	return c.show(checklistPageOf(newChecklistView(c.look(), l, identity.Fingerprint(c.m.Identity.Owner())), f))
+}
+
+func checklistPageOf(v checklistView, f *form) page {
+	return page{Name: "checklist", Title: "Finish the restore", Nav: "/backups", Crumbs: []crumb{{"Backups", "/backups"}}, Form: f, Data: v}
+}
+
+// dismissItem takes the form of one item. Each form has the name of its item.
+func dismissItem(c *call) error {
+	f := c.readForm("dismiss")
+	d := checklist.Dismissal{Item: f.text("item"), Reason: f.text("reason")}
+	l, err := c.m.Restores.Checklist()
+	if err != nil {
+		return err
+	}
+	if l.Item(d.Item).State != checklist.Open { // the page has no such form any more
+		_, err := l.Commands(d)
+		return err
+	}
+	f.Name = d.Item
+	for _, value := range f.Values["key"] {
+		fp, slot, _ := strings.Cut(value, " ")
+		d.Keys = append(d.Keys, checklist.Key{Slot: slot, Name: fp})
+	}
+	if d.Item == cluster.ItemKeys && len(d.Keys) == 0 {
+		f.fail("key", "Select the keys to dismiss.")
+	}
+	if d.Reason == "" {
+		f.fail("reason", "Enter a reason for the audit log.")
+	}
+	if !f.ok() {
+		return showChecklist(c, f)
+	}
+	if err := c.m.Restores.Dismiss(c.Request().Context(), c.actor, d); err != nil {
+		return c.again(f, "reason", err, showChecklist)
+	}
+	return c.done(paths.Checklist, "Your decision is recorded in the audit log.")
+}
+
+func apiChecklist(c *call) (checklist.List, error) { return c.m.Restores.Checklist() }
+
+func apiDismissItem(c *call, d checklist.Dismissal) (checklist.List, error) {
+	if err := c.m.Restores.Dismiss(c.Request().Context(), c.actor, d); err != nil {
+		return checklist.List{}, err
+	}
+	return apiChecklist(c)
+}

@@ -1,0 +1,28 @@
+package webconf
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// checklistPages show the checklist with each item open, with dismissals, and finished.
+func checklistPages(v *situation.Situation, text string) (list []page) {
+	after := cluster.Restored{Time: v.Now, By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}, Nodes: append(v.Names(), text), NewOwner: true,
+		Slots: map[string]cluster.LostSlot{text: {Label: text, Mode: cluster.Manual, Module: text, Keys: map[string]cluster.LostKey{
+			"a": {Label: text, Uploaded: true}, "b": {Label: text, Stored: "nas/" + text}, "c": {Bound: true}, "d": {}}}}}
+	dismissed := after
+	dismissed.Dismissed = []cluster.Dismissal{{Item: cluster.ItemKeys, Slot: text, Keys: 1, Time: v.Now, By: "account/" + text, Reason: text}, {Item: cluster.ItemOwner, Time: v.Now, By: "console/root", Reason: text}}
+	finished := dismissed
+	finished.Finished = v.Now
+	for _, after := range []cluster.Restored{after, dismissed, finished} {
+		s := *v.State
+		s.Backup.After, s.Slots = &after, map[string]cluster.Slot{text: {Label: text}}
+		s.Accounts = map[string]cluster.Account{text: {Name: text, Disabled: true}}
+		s.SigningClients = map[string]cluster.SigningClient{text: {Name: text, Slot: text, Suspended: true}}
+		l := checklist.Of(&s, nil)
+		l.Uploaded = true
+		list = append(list, checklistPageOf(newChecklistView(v, l, "AB:CD"), nil), checklistPageOf(newChecklistView(v, l, "AB:CD"), failed(cluster.ItemKeys, text)))
+	}
+	return list
+}
