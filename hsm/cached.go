@@ -26,12 +26,13 @@ const (
 
 // cached is what a Module knows of the cache in its library.
 type cached struct {
-	wake   chan struct{}
-	source atomic.Pointer[source] // nil before the first child
-	shown  atomic.Bool            // a restart has revealed objects
-	worked atomic.Int64           // when a call last ended that is not harmless, in Unix nanoseconds
-	behind atomic.Pointer[string] // why the last comparison or restart failed
-	logins sync.Mutex             // keeps the second child from trying a code that is being changed
+	wake    chan struct{}
+	source  atomic.Pointer[source] // nil before the first child
+	shown   atomic.Bool            // a restart has revealed objects
+	suspect atomic.Bool            // files suggest that the child overlooks objects, until a comparison succeeds
+	worked  atomic.Int64           // when a call last ended that is not harmless, in Unix nanoseconds
+	behind  atomic.Pointer[string] // why the last comparison or restart failed
+	logins  sync.Mutex             // keeps the second child from trying a code that is being changed
 
 	lasting objectSet // differences that a restart did not end; owned by followCache
 }
@@ -136,11 +137,15 @@ func (m *Module) followCache(ctx context.Context) {
 		if s == nil {
 			continue
 		}
+		suspect := m.cache.suspect.Load()
+		if suspect {
+			kind, asked = caches, asked || time.Since(last.ended) >= last.rest
+		}
 		next := comparison{source: s, open: m.openTokens(), written: s.written()}
 		if last.failed && (s != last.source || !slices.Equal(next.open, last.open)) { // the cause may be gone
 			last.rest = 0
 		}
-		if pause = cachedPause; s.database != "" {
+		if pause = cachedPause; s.database != "" || suspect {
 			pause = databasePause
 		}
 		asked = asked && len(next.open) > 0
@@ -148,11 +153,17 @@ func (m *Module) followCache(ctx context.Context) {
 			continue
 		}
 		began := time.Now()
+		if suspect {
+			m.cache.suspect.Store(false) // first, so that a new suspicion is not lost
+		}
 		differs, err := m.catchUp(ctx, next.open, kind == caches)
 		if ctx.Err() != nil {
 			return
 		}
-		m.noteBehind(err, differs || kind == caches)
+		if suspect && err != nil {
+			m.cache.suspect.Store(true)
+		}
+		m.noteBehind(err, differs || m.caching() == caches)
 		next.ended, next.failed = time.Now(), err != nil
 		if s.database == "" {
 			next.rest = compareShare * next.ended.Sub(began)

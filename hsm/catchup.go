@@ -90,7 +90,7 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 		return false, err
 	}
 	maps.Copy(still, stale)
-	if len(hidden.without(still)) > 0 {
+	if !login && len(hidden.without(still)) > 0 { // with a login it is known already, or was only a surplus of files
 		m.cache.shown.Store(true)
 	}
 	maps.Copy(hidden, m.cache.lasting)

@@ -238,7 +238,7 @@ type Objects struct {
 	Unkept Unkept
 	Effort Effort    // of a glance
 	More   bool      // LookWithin has not yet compared all known objects
-	Due    time.Time // of a glance: when keys in doubt can try again to prove themselves; zero if there are none
+	Due    time.Time // of a glance: when to look again, as for keys in doubt that can try to prove themselves; zero if there is no need
 }
 
 // Unkept is what a module is known not to keep as it was given, so that keys differ there from their twins elsewhere.

@@ -101,6 +101,7 @@ type (
 		Effort     Effort
 		More       bool
 		Due        time.Time
+		Surplus    bool // the token has files for which the module finds no object
 	}
 	GenerateArgs struct {
 		Serial string

@@ -274,6 +274,10 @@ func (t *Token) LookWithin(ctx context.Context, generation uint64, depth Depth, 
 	if err != nil {
 		return Objects{}, err
 	}
+	if g.Surplus {
+		t.module.cache.suspect.Store(true)
+		signal(t.module.cache.wake)
+	}
 	o := Objects{Generation: generation, Unchanged: true}
 	if g.Generation != generation {
 		o, err = once[Objects](ctx, t.module, OpGlanced, TokenArgs{t.Serial}, listDeadline)

@@ -124,7 +124,7 @@ func (f *folder) scan() error {
 	}
 	f.objects, f.others = make(map[string]stamp, len(f.names)), map[string]stamp{}
 	for _, name := range f.names {
-		if strings.HasSuffix(name, ".object") && name != "token.object" {
+		if isObjectFile(name) {
 			f.objects[name] = stampOf(fd, name, now)
 		} else {
 			f.others[name] = stampOf(fd, name, now)

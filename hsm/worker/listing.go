@@ -16,6 +16,7 @@ type listing struct {
 	objects    map[pkcs11.ObjectHandle]object
 	handles    []pkcs11.ObjectHandle // that the last search found
 	folder     folder
+	surplus    surplus
 	round      round
 	stale      bool      // objects changed after the reply was made
 	due        time.Time // when keys are to prove themselves that did not yet; zero: never
@@ -70,8 +71,13 @@ func (w *worker) glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
 	}
 	reply.Effort, err = spent(func() error {
 		return w.listing(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
+			c, began := &t.cache, time.Now()
 			err := w.listWithin(t, s, depth, a.Limit)
-			reply.Generation, reply.More, reply.Due = t.cache.reply.Generation, len(t.cache.round.queue) > 0, t.cache.due
+			reply.Surplus = err == nil && depth != onlyRound && c.surplus.lasts(began)
+			reply.Generation, reply.More, reply.Due = c.reply.Generation, len(c.round.queue) > 0, c.due
+			if due := c.surplus.due; !due.IsZero() && (c.due.IsZero() || due.Before(c.due)) {
+				reply.Due = due
+			}
 			return err
 		})
 	})
@@ -135,11 +141,13 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 	}
 	c.folder.check(len(c.objects))
 	if d == names || d == whole || !c.folder.searched { // these two do not rely on files
+		files := c.folder.count()
 		found, err := w.present(s, c.objects)
 		if err != nil {
 			return err
 		}
 		c.handles = found
+		c.surplus.note(files, len(found), time.Now())
 		c.folder.found(len(found))
 		u.dropMissing(found)
 	}

@@ -1,0 +1,56 @@
+package worker
+
+import (
+	"os"
+	"strings"
+	"time"
+)
+
+// SoftHSM unlocks the file of an object before it has written the last buffer. A process that reads a file of more than 4 KB just
+// then takes the object for damaged, and does not read it again until somebody changes it. Only a new process finds it.
+
+// A surplus follows the files of a token for which a search finds no object.
+type surplus struct {
+	files, found int
+	due          time.Time // when these numbers have lasted longer than any write; zero if there is nothing to report
+	reported     int       // files that stay, such as those that a crash has left, are reported once
+}
+
+// note takes the result of a search.
+func (s *surplus) note(files, found int, now time.Time) {
+	s.reported = max(0, min(s.reported, files-found))
+	switch {
+	case files-found <= s.reported:
+		s.due = time.Time{}
+	case files != s.files || found != s.found || s.due.IsZero():
+		s.due = now.Add(settling)
+	}
+	s.files, s.found = files, found
+}
+
+// lasts reports, once, that a look which began at some time confirmed a surplus.
+func (s *surplus) lasts(began time.Time) bool {
+	if s.due.IsZero() || began.Before(s.due) {
+		return false
+	}
+	s.due, s.reported = time.Time{}, s.files-s.found
+	return true
+}
+
+// count returns the number of files with objects; zero if it is not known.
+func (f *folder) count() (n int) {
+	if f.path == "" || f.objects != nil {
+		return len(f.objects)
+	}
+	entries, _ := os.ReadDir(f.path)
+	for _, e := range entries {
+		if isObjectFile(e.Name()) {
+			n++
+		}
+	}
+	return n
+}
+
+func isObjectFile(name string) bool {
+	return strings.HasSuffix(name, ".object") && name != "token.object"
+}
