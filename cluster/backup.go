@@ -17,11 +17,13 @@ type Backup struct {
 	After *Restored              `json:"restored,omitempty"` // the last restore of the whole cluster
 
 	Drills []Drill `json:"drills,omitempty"` // the newest last
+
+	Keys map[string]BackedUp `json:"keys,omitempty" since:"4"` // by node and slot: see backupstored.go
 }
 
 // IsZero reports whether nothing is known of backups.
 func (b Backup) IsZero() bool {
-	return b.Code.By == "" && b.Cards.IsZero() && b.Plan == (BackupPlan{}) && len(b.Runs) == 0 && b.After == nil && len(b.Drills) == 0
+	return b.Code.By == "" && b.Cards.IsZero() && b.Plan == (BackupPlan{}) && len(b.Runs) == 0 && b.After == nil && len(b.Drills) == 0 && len(b.Keys) == 0
 }
 
 // RecoveryCode is what is known of the code that opens all backups: not the code.
@@ -59,7 +61,14 @@ type BackupRun struct {
 	File   string    `json:"file,omitempty"`  // of that
 	Size   int64     `json:"size,omitempty"`
 	Before int64     `json:"before,omitempty"` // size of the good one before
-	Local  bool      `json:"local,omitempty"`  // it is on the same disk as the data of the node
+	Local  bool      `json:"local,omitempty"`  // it is on the machine of the node
+
+	// The digests of the newest backup there that can be restored, as package internal/backedup computes them; empty if there is none.
+	Opens  string `json:"opens,omitempty" since:"4"`
+	Guards string `json:"guards,omitempty" since:"4"`
+	Codes  string `json:"codes,omitempty" since:"4"`
+
+	Unlisted string `json:"unlisted,omitempty" since:"4"` // why the node cannot verify that its backups are still there
 }
 
 // Limits of what nodes report.
@@ -172,7 +181,8 @@ func (c *ReportBackups) validate() error {
 			return errorf(Invalid, "the size of a backup is negative")
 		}
 		if err := check(checkName("name of the place for backups", r.Target), checkInstant("the last backup", r.Time), checkInstant("the last good backup", r.Good),
-			checkText("why the backup failed", r.Error, maxText), checkText("the file name of the backup", r.File, maxText)); err != nil {
+			checkText("why the backup failed", r.Error, maxText), checkText("the file name of the backup", r.File, maxText),
+			checkText("the digests of the backup", r.Opens+r.Guards+r.Codes, maxText), checkText("why the backups cannot be listed", r.Unlisted, maxText)); err != nil {
 			return err
 		}
 	}
@@ -195,6 +205,11 @@ func (c *ReportBackups) apply(s *State, m Meta) error {
 func (s *State) forgetBackups(node string) {
 	if _, told := s.Backup.Runs[node]; told {
 		(&ReportBackups{}).apply(s, Meta{Node: node})
+	}
+	for _, reported := range s.Backup.Keys {
+		if reported.Node == node {
+			s.forgetBackedUp(node, reported.Slot)
+		}
 	}
 }
 

@@ -110,6 +110,7 @@ var kinds = map[string]kind{
 	recoveryCode:       {func() Command { return new(SetRecoveryCode) }, 3, MayManageBackups, false},
 	"backup.plan":      {func() Command { return new(SetBackupPlan) }, 3, MayManageBackups, false},
 	"backup.report":    {func() Command { return new(ReportBackups) }, 3, MayReport, true},
+	"backup.keys":      {func() Command { return new(ReportBackedUp) }, 4, MayReport, true},
 	"backup.drilled":   {func() Command { return new(RecordDrill) }, 3, MayReport, true},
 	backupCards:        {func() Command { return new(ProtectBackups) }, 3, MayManageBackups, false},
 	"backup.card":      {func() Command { return new(PutBackupCard) }, 3, MayManageBackups, false},

@@ -220,6 +220,7 @@ func TestAuthorization(t *testing.T) {
 		"escrow.default":     {&SetEscrowSlot{Slot: "vault"}, operators},
 		escrowPut:            {testEscrowed("key-1", "master-1"), operators},
 		"escrow.drop":        {&DropEscrowed{Key: "key-2", Label: "key-2"}, operators},
+		"backup.keys":        {&ReportBackedUp{Slot: "payments"}, nodes},
 		"backup.drilled":     {&RecordDrill{testDrill("drill-1")}, nodes},
 		"backup.card":        {&PutBackupCard{Point: testCard(9), Holder: "Otto"}, operators},
 		"backup.card-gone":   {&RemoveBackupCard{Point: testCard(3)}, operators},

@@ -18,10 +18,16 @@ type Drill struct {
 	Proved int       `json:"proved"` // keys that proved themselves
 	Failed int       `json:"failed"` // keys in the backup that cannot be restored
 	Absent int       `json:"absent"` // keys that the node had and the backup has not
+
+	Excused int    `json:"excused,omitempty" since:"4"` // those of Absent that a person has accepted, or has ordered to be destroyed
+	Opens   string `json:"opens,omitempty" since:"4"`   // digest of the recovery code and the backup key that opened it
 }
 
 // Good reports whether every key in the backup could have been restored.
 func (d Drill) Good() bool { return d.Failed == 0 }
+
+// Passed reports whether the drill is Good, and no key was missing.
+func (d Drill) Passed() bool { return d.Good() && d.Absent <= d.Excused }
 
 // maxDrills is how many are remembered.
 const maxDrills = 20
@@ -36,13 +42,13 @@ func (c *RecordDrill) describe() (string, string) { return "backup/" + c.Drill.B
 
 func (c *RecordDrill) validate() error {
 	d := c.Drill
-	for _, n := range []int{d.Proved, d.Failed, d.Absent} {
+	for _, n := range []int{d.Proved, d.Failed, d.Absent, d.Excused} {
 		if err := checkRange("number of keys in the drill", n, 0, 1<<30); err != nil {
 			return err
 		}
 	}
 	return check(checkToken("id of the drill", d.ID), checkLine("who ran the drill", d.By, maxText), checkToken("id of the backup", d.Backup),
-		checkName("node of the backup", d.From), checkInstant("time of the backup", d.Made))
+		checkName("node of the backup", d.From), checkInstant("time of the backup", d.Made), checkText("digest of what opened the backup", d.Opens, maxText))
 }
 
 func (c *RecordDrill) apply(s *State, m Meta) error {

@@ -257,7 +257,10 @@ func backupHistory() []step {
 		{"node1", anna, &PutBackupCard{Point: testCard(3), Holder: "Carla"}},
 		{"node1", anna, &ProtectBackups{Need: 2, Cards: [][]byte{testCard(2), testCard(1)}, Lock: []byte("lock")}},
 		{"node1", anna, &SetBackupPlan{Every: 12, At: 3}},
-		{"node1", daemon1, &ReportBackups{Runs: []BackupRun{{Target: "nas", Time: epoch, Error: "the disk is full", Good: epoch, File: "keyferry.tar", Size: 2, Before: 1, Local: true}}}},
+		{"node1", daemon1, &ReportBackups{Runs: []BackupRun{{Target: "nas", Time: epoch, Error: "the disk is full", Good: epoch, File: "keyferry.tar", Size: 2, Before: 1, Local: true,
+			Opens: "c0de", Guards: "9a4d", Codes: "c0d5", Unlisted: "no answer"}}}},
+		{"node1", daemon1, &ReportBackedUp{Slot: "payments", Files: []StoredBackup{{Target: "nas", File: "keyferry.tar", ID: "backup-1", Created: epoch, Index: 7, Local: true,
+			Opens: strings.Repeat("c0", 32), Keys: make([]byte, KeyMarkSize)}}}},
 		{"node1", daemon1, &RecordDrill{testDrill("drill-1")}},
 	}
 }
@@ -279,7 +282,7 @@ func testClient(name string) SigningClient {
 }
 
 func testDrill(id string) Drill {
-	return Drill{ID: id, By: "account/anna", Backup: "backup-1", From: "node2", Made: epoch, Proved: 3, Failed: 1, Absent: 2}
+	return Drill{ID: id, By: "account/anna", Backup: "backup-1", From: "node2", Made: epoch, Proved: 3, Failed: 1, Absent: 2, Excused: 1, Opens: "c0de"}
 }
 
 // theft lets node4 in, and declares it stolen.

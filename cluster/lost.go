@@ -134,7 +134,9 @@ func (s *State) encodeBackup(w *recordWriter) {
 		lost, after.Slots = after.Slots, nil
 		b.After = &after
 	}
+	b.Keys = nil
 	w.put(record{Type: "backup", Value: b})
+	putAll(w, "backed-up", s.Backup.Keys)
 	for _, label := range sorted(lost) {
 		slot := lost[label]
 		slot.Keys = nil

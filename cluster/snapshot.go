@@ -272,6 +272,8 @@ func (r *reader) record(n int, line []byte) error {
 		return unmarshal(raw.Value, &s.Settings)
 	case "lease":
 		return unmarshal(raw.Value, &s.Lease)
+	case "backed-up":
+		return set(&s.Backup.Keys, raw.Key, raw.Value)
 	case "backup":
 		return unmarshal(raw.Value, &s.Backup)
 	case "lost-slot", "lost-key":

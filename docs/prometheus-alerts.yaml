@@ -21,6 +21,10 @@ groups:
         expr: min by (node) (keyferry_backup_age_seconds) > 2 * 86400 or max by (node, target) (keyferry_backup_ok) == 0
         for: 15m
         annotations: { summary: "{{ $labels.node }} has no recent good backup, or the last one failed. The page Backups says why." }
+      - alert: BackupIncomplete
+        expr: min(keyferry_backup_complete{where="anywhere"}) == 0
+        for: 15m
+        annotations: { summary: "A key, a guard or a code is in no backup that can be restored. The page Backups says which." }
       - alert: BackupDrillDue
         expr: min(keyferry_backup_drill_age_seconds) > 180 * 86400
         annotations: { summary: "The last successful drill of a backup was more than 180 days ago." }

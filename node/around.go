@@ -49,14 +49,14 @@ func aroundModules(m *Member) modules.Around {
 // aroundBackups is what backups get of this node.
 func aroundBackups(m *Member) backups.Around {
 	cfg, id := m.node.cfg, m.Identity
-	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: cfg.Backups, Slots: m.Slots, Keys: m.Sync,
+	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: cfg.Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
 		Signer: id.Signer, Certificates: id.certified, Admin: id.adminToken, AdminSecrets: id.secrets}
 }
 
 // aroundRestores is what restores get of this node.
 func aroundRestores(m *Member) restore.Around {
 	return restore.Around{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
-		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp}
+		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp, Learn: m.Backups.Learn}
 }
 
 // modulesUp names the PKCS#11 modules that respond.

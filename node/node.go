@@ -48,6 +48,7 @@ type Config struct {
 	Kubernetes  []apps.KubernetesConfig
 	Webhooks    []apps.WebhookConfig
 	Backups     []backups.Target
+	BackupQuiet time.Duration // how long nothing must change before a backup follows a change; 0: the default
 
 	// Swappable is why codes in this process's memory may get into the machine's swap; empty where they cannot.
 	Swappable string

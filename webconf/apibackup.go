@@ -1,11 +1,13 @@
 package webconf
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -16,6 +18,7 @@ func apiBackupRoutes() []route {
 	return []route{
 		{get, v1 + "/backups", cluster.MayView, answer(apiBackups), none},
 		{post, v1 + "/backups", cluster.MayMakeBackups, answer(apiBackUp), small},
+		{get, v1 + "/backups/coverage", cluster.MayView, answer(apiBackedUp), none},
 		{get, v1 + "/backups/files", cluster.MayMakeBackups, answer(apiBackupFiles), none},
 		{post, v1 + "/backups/file", cluster.MayMakeBackups, downloadBackup, small},
 		{post, v1 + paths.Drills, cluster.MayDrill, answer(apiDrill), maxBackup},
@@ -35,11 +38,23 @@ func apiBackups(c *call) (backups.View, error) {
 	return backups.Overview(c.m.State(), time.Now()), nil
 }
 
+// apiBackedUp names the newest backup of each key, in one slot or in all.
+func apiBackedUp(c *call) ([]backedup.Key, error) {
+	s, slot := c.m.State(), c.QueryParam("slot")
+	if slot == "" {
+		return whole(backedup.OfKeys(s)), nil
+	}
+	if _, exists := s.Slots[slot]; !exists {
+		return nil, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", clipped(slot, 60))}
+	}
+	return whole(backedup.OfSlot(s, slot)), nil
+}
+
 // apiBackUp answers once the backup is stored, or is not.
 func apiBackUp(c *call) (backups.NodeView, error) {
 	c.patience(uploadTime)
 	m, err := c.m.Backups.Run(c.Request().Context(), c.actor)
-	return backups.NodeView{Node: c.m.Name(), Runs: c.m.Backups.Runs(), Good: m.Created}, err
+	return backups.NodeView{Node: c.m.Name(), Runs: c.m.Backups.Runs(), Good: m.Created, LeftOut: m.LeftOut}, err
 }
 
 // downloadBackup creates a backup and sends it.

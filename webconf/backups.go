@@ -51,7 +51,10 @@ func createBackup(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.done("/backups", "The backup has been created, stored and read again: "+m.FileName())
+	if len(m.Vouch) == 0 {
+		return invalid("the backup %s was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again", m.FileName())
+	}
+	return c.done("/backups", "The backup has been created, stored and read again: "+m.FileName()+words.LeftOut(m.LeftOut))
 }
 
 func planBackups(c *call) error {

@@ -108,7 +108,7 @@ func TestBackupsByPages(t *testing.T) {
 	}
 	b.post("/backups/code/confirm", "code", code[:len(code)-4]+"0000").wants(t, http.StatusUnprocessableEntity, "Group 8 differs")
 	b.follow(b.post("/backups/code/confirm", "code", strings.ToLower(code))).wants(t, http.StatusOK, "The recovery code is correct")
-	eventually(t, "the scheduled backup", func() bool { return strings.Contains(b.get("/backups").text(), "Good") })
+	eventually(t, "the scheduled backup", func() bool { return strings.Contains(b.get("/backups").text(), "On the nodes only") })
 	if files, err := os.ReadDir(nas); err != nil || len(files) != 1 {
 		t.Errorf("stored are %v, %v", files, err)
 	}

@@ -181,8 +181,11 @@ func drilledPageOf(v drilledView) page {
 }
 
 func drillMark(d cluster.Drill) words.Mark {
-	if d.Good() {
+	switch {
+	case d.Passed():
 		return words.Mark{Tone: "ok", Icon: "ok", Word: "Passed"}
+	case d.Good():
+		return words.Mark{Tone: situation.Warn, Icon: "warn", Word: "Incomplete"}
 	}
 	return words.Mark{Tone: situation.Bad, Icon: "bad", Word: "Failed"}
 }

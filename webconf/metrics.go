@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -44,14 +44,16 @@ var (
 	gaugePackages = gauge("packages_underway", "Packages that a receiver has not imported yet, but still can.", "slot")
 
 	gaugeBackup   = gauge("backup_age_seconds", "Age of the last good backup that the node has stored there. Left out if there is none.", "node", "target")
-	gaugeBackedUp = gauge("backup_ok", "1 if the last attempt of the node to store a backup there succeeded.", "node", "target")
-	gaugeDrill    = gauge("backup_drill_age_seconds", "Age of the last drill in which all keys of a backup could have been restored. Left out if there is none.")
+	gaugeBackedUp = gauge("backup_ok", "1 if the last attempt of the node to store a backup there succeeded, and it still finds its backups there.", "node", "target")
+	gaugeDrill    = gauge("backup_drill_age_seconds", "Age of the last drill that passed with the current recovery code and cards. Left out if there is none.")
+	gaugeRestored = gauge("backup_keys", "Keys of the slot by how well stored backups restore them. States without keys are left out.", "slot", "state")
+	gaugeComplete = gauge("backup_complete", "1 if stored backups restore all keys, guards and codes as they are now. where=\"elsewhere\": with backups on other machines alone.", "where")
 
 	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the signing client since it started.", "client")
 	counterRefused = gauge("signing_refused_total", "Requests for signatures that this node has refused since it started, by the code of the error. client is empty where the credentials are not known.", "client", "code")
 	counters       = []*prometheus.Desc{counterSigned, counterRefused}
 
-	allGauges = []*prometheus.Desc{gaugeInfo, gaugeSealed, gaugeMember, gaugeProblems, gaugeQuorum, gaugeLeader, gaugeAnswers, gaugeSeat, gaugeOverdue, gaugeUnlisted, gaugeReady, gaugeStays, gaugeWanted, gaugeKeys, gaugeAlone, gaugeGap, gaugePackages, gaugeBackup, gaugeBackedUp, gaugeDrill}
+	allGauges = []*prometheus.Desc{gaugeInfo, gaugeSealed, gaugeMember, gaugeProblems, gaugeQuorum, gaugeLeader, gaugeAnswers, gaugeSeat, gaugeOverdue, gaugeUnlisted, gaugeReady, gaugeStays, gaugeWanted, gaugeKeys, gaugeAlone, gaugeGap, gaugePackages, gaugeBackup, gaugeBackedUp, gaugeDrill, gaugeRestored, gaugeComplete}
 )
 
 func gauge(name, help string, labels ...string) *prometheus.Desc {
@@ -142,17 +144,7 @@ func measureSituation(v *situation.Situation, put measured) {
 			put(gaugeUnlisted, float64(n), slot, name)
 		}
 	}
-	for name, runs := range v.State.Backup.Runs {
-		for _, r := range runs {
-			put(gaugeBackedUp, truth(r.Error == "" && !r.Good.IsZero()), name, r.Target)
-			if !r.Good.IsZero() {
-				put(gaugeBackup, v.Now.Sub(r.Good).Seconds(), name, r.Target)
-			}
-		}
-	}
-	if d := backups.Overview(v.State, v.Now).Drilled(); d != nil {
-		put(gaugeDrill, v.Now.Sub(d.Time).Seconds())
-	}
+	measureBackups(v, put)
 	for label, slot := range v.State.Slots {
 		for name, seat := range slot.Seats {
 			if name != v.Node { // which knows better than the cluster
@@ -191,4 +183,33 @@ func truth(b bool) float64 {
 		return 1
 	}
 	return 0
+}
+
+func measureBackups(v *situation.Situation, put measured) {
+	b := situation.NewBackups(v)
+	for _, r := range b.Rows {
+		if r.Target == "" {
+			continue
+		}
+		put(gaugeBackedUp, truth(r.Error == "" && r.Unlisted == "" && !r.Good.IsZero()), r.Node, r.Target)
+		if !r.Good.IsZero() {
+			put(gaugeBackup, v.Now.Sub(r.Good).Seconds(), r.Node, r.Target)
+		}
+	}
+	if d := b.Drilled(); d != nil {
+		put(gaugeDrill, v.Now.Sub(d.Time).Seconds())
+	}
+	put(gaugeComplete, truth(b.Coverage.Complete), "anywhere")
+	put(gaugeComplete, truth(b.Coverage.Survives()), "elsewhere")
+	type group struct {
+		slot   string
+		status backedup.Status
+	}
+	counts := map[group]int{}
+	for _, k := range b.Coverage.Keys {
+		counts[group{k.Slot, k.Status}]++
+	}
+	for g, n := range counts {
+		put(gaugeRestored, float64(n), g.slot, string(g.status))
+	}
 }

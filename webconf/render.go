@@ -42,7 +42,7 @@ func functions(files *static) template.FuncMap {
 		"alertMark": alertMark, "objectName": objectName, "objectNoun": objectNoun, "objectWords": objectWords,
 
 		"policyWord": PolicyWord, "approvalMark": approvalMark, "requests": newRequestList,
-		"drillMark": drillMark, "drilledMark": drilledMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
+		"drillMark": drillMark, "backedUpMark": words.BackedUpMark, "backupAdvice": words.BackupAdvice, "drilledMark": drilledMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
 		"travel": newTravelChoice, "waitingForm": newWaitingForm,
 	}
 	maps.Copy(all, words.Functions)
@@ -225,7 +225,7 @@ func banner(list []situation.Problem, here string) (first *situation.Problem, mo
 		path, _, _ := strings.Cut(p.Path, "?")
 		path, _, _ = strings.Cut(path, "#")
 		switch {
-		case path == here, p.Severity == situation.Info:
+		case path == here, p.Severity == situation.Info, p.Passing():
 		case first == nil:
 			first = &p
 		default:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,28 +22,30 @@ func (a *app) backupCommand() *cobra.Command {
 	c := a.dataFlag(&cobra.Command{
 		Use:   "backup",
 		Short: "Show the backups of all nodes, create and verify backups, restore a cluster",
-		Long: `Show how old the last backup of each node is. A backup contains the state of the cluster and the
-codes that its node keeps. Only the recovery code opens it. Nodes create backups automatically and
-store them in the places that [[backup]] names in their configuration.
+		Long: `Show what the stored backups restore, and how each destination works. A backup contains the state
+of the cluster, and the keys and codes of its node. Only the recovery code opens it. Nodes create
+backups by schedule and after changes, and store them in the destinations that [[backup]] names in
+their configuration, or else in their data directory.
 More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: list(a, at("/backups"), backupsTable),
 	})
-	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupTest(), a.backupVerify(), a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards())
+	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(), a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards())
 	return c
 }
 
 func backupsTable(v backups.View, row func(...any)) {
-	row("NODE", "PLACE", "LAST GOOD BACKUP", "SIZE", "LAST ERROR")
+	row("NODE", "DESTINATION", "LAST GOOD BACKUP", "SIZE", "LAST ERROR")
 	for _, n := range v.Nodes {
 		if len(n.Runs) == 0 {
-			row(n.Node, "none configured", "-", "-", "-")
+			row(n.Node, "-", "-", "-", "-")
 		}
 		for _, r := range n.Runs {
-			row(n.Node, r.Target, ago(r.Good), size(r.Size), orDash(r.Error))
+			row(n.Node, r.Target, ago(r.Good), size(r.Size), orDash(cmp.Or(r.Error, r.Unlisted)))
 		}
 	}
 	row("")
+	coverageRows(v.Coverage, row)
 	switch {
 	case v.Code == nil:
 		row("Recovery code", "none, so no backups are created: run \"keyferry backup code\"")
@@ -52,10 +55,13 @@ func backupsTable(v backups.View, row func(...any)) {
 		row("Recovery code", "created "+v.Code.Set.UTC().Format("2006-01-02")+", check value "+v.Code.Check)
 	}
 	row("Schedule", fmt.Sprintf("every %s, counted from %02d:00 UTC", count(v.Every, "hour"), v.At))
-	if d := v.Drilled(); d != nil {
+	if len(v.Drills) > 0 && !v.Drills[0].Passed() {
+		d := v.Drills[0]
+		row("Last drill", fmt.Sprintf("%s, not passed: %d verified, %d failed, %d missing", ago(d.Time), d.Proved, d.Failed, d.Absent))
+	} else if d := v.Drilled(); d != nil {
 		row("Last drill", ago(d.Time)+", "+count(d.Proved, "key")+" verified")
 	} else if v.Code != nil {
-		row("Last drill", "none yet: run \"keyferry backup drill\"")
+		row("Last drill", "none with this recovery code: run \"keyferry backup drill\"")
 	}
 	if len(v.Still) > 0 {
 		row("Disabled by the restore", strings.Join(v.Still, ", "))
@@ -121,8 +127,8 @@ func (a *app) backupNow() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "now",
 		Short: "Create a backup of this node now",
-		Long: `Create a backup and store it in each place that the configuration of this node names. With
---file, write it to a file on this machine instead.`,
+		Long: `Create a backup and store it in each destination of this node. With --file, write it to a file on
+this machine instead; such a file does not count as a stored backup.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if file != "" {
@@ -133,13 +139,26 @@ func (a *app) backupNow() *cobra.Command {
 				return err
 			}
 			for _, r := range n.Runs {
+				if r.Error != "" {
+					fmt.Fprintf(a.err, "%s: %s\n", r.Target, r.Error)
+					continue
+				}
 				fmt.Fprintf(a.out, "%s: %s, %s\n", r.Target, r.File, size(r.Size))
 			}
+			a.sayLeftOut(n.LeftOut)
 			return nil
 		},
 	}
 	c.Flags().StringVar(&file, "file", "", "write the backup to this `file`")
 	return c
+}
+
+var errUnvouched = errors.New(`it is intact but cannot be restored: the recovery code had not been entered again since the cluster got a new owner. Run "keyferry backup code --again", and use a later backup`)
+
+func (a *app) sayLeftOut(list []backup.LeftOut) {
+	for _, l := range list {
+		fmt.Fprintf(a.err, "Not in this backup: %s of slot %s: %s\n", count(l.Keys, "key"), printable(l.Slot), printable(l.Why))
+	}
 }
 
 func (a *app) backupTo(ctx context.Context, file string) error {
@@ -160,6 +179,10 @@ func (a *app) backupTo(ctx context.Context, file string) error {
 		f, err := backup.Read(written, info.Size())
 		if err == nil {
 			fmt.Fprintf(a.out, "%s: backup of cluster %s, created by %s\n", file, printable(f.Manifest.Cluster.Name), f.Manifest.Node)
+			a.sayLeftOut(f.Manifest.LeftOut)
+			if len(f.Manifest.Vouch) == 0 {
+				fmt.Fprintf(a.err, "%s: %v\n", file, errUnvouched)
+			}
 		}
 		return err
 	})
@@ -232,6 +255,9 @@ func verifyBackup(path, owner string) (v backupVerdict, err error) {
 	}
 	m := f.Manifest
 	v = backupVerdict{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program, Owner: identity.Fingerprint(f.Owner), Parts: m.Parts, LeftOut: m.LeftOut}
+	if len(m.Vouch) == 0 {
+		return v, errUnvouched
+	}
 	if owner == "" {
 		return v, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/node/acts"
@@ -85,10 +86,10 @@ func (a *app) backupDrill() *cobra.Command {
 test message, and deletes it again. The signatures are compared with the recorded public keys. No slot
 is needed, and no token changes. It asks for the recovery code.
 
-Without FILE, the newest backup is used that this node finds in its places for backups.
+Without FILE, the newest backup is used that this node finds in its destinations.
 
-The exit status is 0 only if all keys in the backup can be restored. Keys that are not in the backup are
-listed with the reason.`,
+The exit status is 0 only if all keys in the backup can be restored. Keys that are not in the backup make
+the drill incomplete; they are listed with the reason, and with the backup that contains them.`,
 		Example: "  keyferry backup drill\n  keyferry backup drill keyferry-pki-node1-20261218T020000Z.tar --result drill.jws",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -139,7 +140,13 @@ func (a *app) drillSource(ctx context.Context, cl *client, args []string, place 
 	if err != nil {
 		return backupSource{}, err
 	}
-	for _, f := range backups.Newest(files, len(files)) {
+	v, err := get[backups.View](ctx, cl, "/backups")
+	if err != nil {
+		return backupSource{}, err
+	}
+	files = backups.Newest(files, len(files))
+	last := slices.DeleteFunc(slices.Clone(files), func(f backups.Stored) bool { return !v.IsLast(f) }) // whatever a clock said before
+	for _, f := range append(last, files...) {
 		if place == "" || f.Target == place {
 			fmt.Fprintf(a.err, "Backup %s in %s\n", printable(f.File), f.Target)
 			return backupSource{stored: f.Path()}, nil

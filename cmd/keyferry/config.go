@@ -120,8 +120,9 @@ type webhookConfig struct {
 
 // backupConfig is a destination for the backups of this node.
 type backupConfig struct {
-	Name      string `toml:"name" comment:"name that pages show"`
-	Directory string `toml:"directory,omitempty" comment:"existing directory, best on another machine; Keyferry removes old backups of this node there"`
+	Name         string `toml:"name" comment:"name that pages show"`
+	Directory    string `toml:"directory,omitempty" comment:"existing directory, best on another machine; Keyferry removes old backups of this node there"`
+	OtherMachine bool   `toml:"other_machine,omitempty" comment:"the directory is on another machine, although it is not on NFS, SMB or CephFS"`
 
 	S3              string `toml:"s3,omitempty" comment:"instead of directory: an S3-compatible store, as https://host/bucket/prefix"`
 	Region          string `toml:"region,omitempty" comment:"of the S3 store; default: us-east-1"`

@@ -29,8 +29,8 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/checklist", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf"},
-	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/checklist", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/checklist", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/words"},
+	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/checklist", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "node/acts", "node/codefiles", "node/store", "syncpkg"},
 	"node/approvals":           {"cluster", "node/acts", "node/coverage", "node/people"},
@@ -43,12 +43,12 @@ var house = map[string][]string{
 	"node/hsms":                {"cluster", "node/acts", "node/store"},
 	"node/signing":             {"cluster", "hsm", "node/acts", "node/issuing", "node/keyforms", "node/people"},
 	"node/settings":            {"cluster", "node/acts"},
-	"node/restore":             {"backup", "card", "cluster", "hsm", "identity", "internal/checklist", "node/acts", "node/backups", "node/coverage", "node/drills", "node/keyforms", "node/keysync", "node/people", "node/store", "node/tokens", "syncpkg"},
+	"node/restore":             {"backup", "card", "cluster", "hsm", "identity", "internal/backedup", "internal/checklist", "node/acts", "node/backups", "node/coverage", "node/drills", "node/keyforms", "node/keysync", "node/people", "node/store", "node/tokens", "syncpkg"},
 	"node/keysync":             {"cluster", "cluster/retry", "hsm", "identity", "internal/entries", "internal/reconcile", "node/acts", "node/coverage", "node/inventory", "node/journal", "node/keyforms", "node/store", "node/tokens", "syncpkg"},
 	"node/custody":             {"cluster", "node/acts", "node/coverage", "node/nodekey", "node/people", "node/slots", "node/tokens"},
 	"node/slots":               {"cluster", "hsm", "identity", "node/acts", "node/apps", "node/coverage", "node/keyforms", "node/store", "node/tokens", "syncpkg"},
 	"node/inventory":           {"cluster", "cluster/retry", "hsm", "identity", "internal/entries", "internal/reconcile", "node/acts", "node/coverage", "node/issuing", "node/journal", "node/keyforms", "node/store", "node/tokens"},
-	"node/drills":              {"backup", "cluster", "node/acts", "node/coverage", "syncpkg"},
+	"node/drills":              {"backup", "cluster", "internal/backedup", "node/acts", "node/coverage", "syncpkg"},
 	"node/issuing":             {"cluster", "hsm", "identity", "node/acts", "node/keyforms", "node/tokens", "pubkey"},
 	"node/journal":             {"cluster", "node/store"},
 	"node/keyforms":            {"cluster", "hsm", "identity", "internal/entries", "internal/reconcile", "node/acts", "node/coverage", "pubkey", "syncpkg"},
@@ -57,8 +57,9 @@ var house = map[string][]string{
 	"node/nodekey":             {"cluster", "node/acts", "node/store"},
 	"node/people":              {"cluster", "identity", "node/acts", "node/store"},
 	"node/codefiles":           {"cluster"},
-	"node/backups":             {"backup", "card", "cluster", "hsm", "identity", "node/acts", "node/coverage", "node/keyforms", "node/keysync", "node/slots", "node/store", "syncpkg"},
+	"node/backups":             {"backup", "card", "cluster", "hsm", "identity", "internal/backedup", "node/acts", "node/coverage", "node/keyforms", "node/keysync", "node/slots", "node/store", "syncpkg"},
 	"node/acts":                {"cluster", "node/store", "syncpkg"},
+	"internal/backedup":        {"backup", "cluster", "node/coverage"},
 	"internal/entries":         {"cluster", "hsm", "internal/reconcile", "pubkey"},
 	"internal/reconcile":       {},
 	"internal/reconcile/model": {"internal/reconcile"},
@@ -82,11 +83,11 @@ var house = map[string][]string{
 	"bench":                    {},
 	"card":                     {"hsm"},
 	"card/reader":              {"hsm"},
-	"webconf/words":            {"cluster", "node", "node/acts", "node/coverage", "node/hsms", "node/keysync", "node/modules", "syncpkg"},
+	"webconf/words":            {"backup", "cluster", "internal/backedup", "node", "node/acts", "node/coverage", "node/hsms", "node/keysync", "node/modules", "syncpkg"},
 	"cluster/link":             {"cluster/retry"},
 	"cluster/link/linktest":    {},
 	"webconf/paths":            {},
-	"webconf/situation":        {"cluster", "hsm", "internal/checklist", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
+	"webconf/situation":        {"cluster", "hsm", "internal/backedup", "internal/checklist", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
 }
 
 // owners of large libraries. What belongs to a package belongs to its parts, too.

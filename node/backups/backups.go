@@ -7,17 +7,18 @@ import (
 	"crypto"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"os"
-	"reflect"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -25,27 +26,32 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Backups creates backups on this node: by schedule, and when somebody asks. It takes no secret and no other node.
+// Backups creates backups on this node: by schedule, after changes, and when somebody asks. It takes no secret and no other node.
 type Backups struct {
 	h       *acts.Host
 	around  Around
 	targets []*target
 
 	making  sync.Mutex    // one backup at a time
+	created time.Time     // of the last one; guarded by making
 	closing chan struct{} // closed when the node stops: it does not wait for a disk that hangs
 	codes   newCodes
 	desk    card.Desk
 	tried   triedKeys
 
-	mu   sync.Mutex
-	runs []cluster.BackupRun // by target, as configured
+	catalog catalog
+
+	mu        sync.Mutex    // see target
+	reporting sync.Mutex    // an earlier report never overtakes a later one
+	wake      chan struct{} // a task of Watch has ended
 }
 
 // Around is what backups need of the rest of the node.
 type Around struct {
-	Dir     string // of the node's data
-	Version string // of the program
-	Targets []Target
+	Dir     string        // of the node's data
+	Version string        // of the program
+	Targets []Target      // none: the directory "backups" in Dir
+	Quiet   time.Duration // see backedup.Pace
 	Slots   Slots
 	Keys    Keys
 
@@ -70,140 +76,129 @@ type Keys interface {
 type target struct {
 	Name string
 	Place
-	busy sync.Mutex // held while something is written there: a network disk may never answer
+	otherMachine bool // see Target
+	retired      bool // it is the built-in one, which has backups and gets no more
+
+	busy      sync.Mutex      // held while something is written there: a network disk may never answer
+	surveying sync.Mutex      // held while its files are compared with the catalog
+	listing   atomic.Bool     // see look
+	skipped   map[string]bool // files that surveys do not read again
+
+	run      cluster.BackupRun // guarded by Backups.mu, as is the rest
+	pace     backedup.Pace
+	storing  bool      // Watch waits for a backup there
+	looking  bool      // or for a survey
+	surveyed time.Time // when the last survey ended
 }
 
 const (
-	createAct  = "backup.create"
-	lookEvery  = time.Minute // how often the schedule is looked at
-	retryAfter = time.Hour   // after one that failed
-	storeMost  = time.Hour   // for one target to take a backup
+	createAct = "backup.create"
+	storeMost = time.Hour // for one target to take a backup
 )
 
 func New(h *acts.Host, around Around) *Backups {
-	b := &Backups{h: h, around: around, closing: make(chan struct{})}
+	b := &Backups{h: h, around: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
 	known, err := store.Get[[]cluster.BackupRun](h.Store, store.Backups, store.Single)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		h.Log.Error("it is not known how the last backups went", "error", err)
 	}
+	if err := b.catalog.load(h); err != nil {
+		h.Log.Error("it is not known what the stored backups contain; they are read again", "error", err)
+	}
 	for _, t := range around.Targets {
 		place, err := t.place(h.Write)
 		if err != nil { // the configuration was checked
-			h.Log.Error("a place for backups cannot be used", "name", t.Name, "error", err)
+			h.Log.Error("a destination for backups cannot be used", "name", t.Name, "error", err)
 			continue
 		}
-		b.targets = append(b.targets, &target{Name: t.Name, Place: place})
-		run := cluster.BackupRun{Target: t.Name}
+		b.targets = append(b.targets, &target{Name: t.Name, Place: place, otherMachine: t.OtherMachine})
+	}
+	b.addBuiltIn()
+	for _, t := range b.targets {
+		_, directory := t.directory()
+		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory}, around.Quiet, map[string]bool{}
 		if i := slices.IndexFunc(known, func(r cluster.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
-			run = known[i]
+			t.run = known[i]
 		}
-		b.runs = append(b.runs, run)
 	}
 	return b
 }
 
-// Runs tells how the last backup went, at each place where this node stores them.
-func (b *Backups) Runs() []cluster.BackupRun {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.Clone(b.runs)
-}
-
-// Watch creates backups by schedule, and tells the cluster how they went.
-func (b *Backups) Watch(ctx context.Context) {
-	context.AfterFunc(ctx, func() { close(b.closing) })
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
-	for {
-		s, changed := b.h.Cluster.Watch()
-		if b.Due(s, b.h.Now()) && b.h.Member() == nil {
-			if _, err := b.Run(ctx, b.h.Self()); err != nil {
-				b.h.Log.Error("the backup failed", "error", err)
-			}
-		}
-		b.report(ctx)
-		select {
-		case <-changed:
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// Due reports whether a scheduled backup is missing at some target. One that failed is tried again after a while.
-func (b *Backups) Due(s *cluster.State, now time.Time) bool {
-	if s.Backup.Code.Digest() == "" {
-		return false
-	}
-	last := Scheduled(s.Backup.Plan, b.h.Name(), now)
-	return slices.ContainsFunc(b.Runs(), func(r cluster.BackupRun) bool {
-		return r.Good.Before(last) && (r.Time.Before(last) || now.Sub(r.Time) >= retryAfter || r.Time.After(now))
-	})
-}
-
-// Scheduled is the last time before now at which a node was to create a backup. Each node has a minute of its own, so that not
-// all write at once.
-func Scheduled(plan cluster.BackupPlan, node string, now time.Time) time.Time {
-	h := fnv.New32a()
-	h.Write([]byte(node))
-	first := time.Duration(plan.At)*time.Hour + time.Duration(h.Sum32()%60)*time.Minute
-	every := Every(plan)
-	since := now.Sub(time.Unix(0, 0)) - first
-	return time.Unix(0, 0).Add(since.Truncate(every) + first).UTC()
-}
-
-// Every is the time between two backups.
-func Every(plan cluster.BackupPlan) time.Duration {
-	return time.Duration(cmp.Or(plan.Every, 24)) * time.Hour
+// active returns the targets that get new backups.
+func (b *Backups) active() []*target {
+	return slices.DeleteFunc(slices.Clone(b.targets), func(t *target) bool { return t.retired })
 }
 
 // Run creates a backup and stores it at each target. The error is of the first that failed; Runs has them all.
 func (b *Backups) Run(ctx context.Context, actor cluster.Actor) (backup.Manifest, error) {
-	if len(b.targets) == 0 {
-		return backup.Manifest{}, acts.Refuse("node %s has no place for backups: add a [[backup]] section with a name and a directory to its configuration, and restart it", b.h.Name())
-	}
-	var failed error
-	m, f, err := b.create(ctx, actor, "stored in "+b.places(), func(m backup.Manifest, f *os.File, size int64) error {
-		failed = b.store(ctx, m, f, size)
-		return failed
-	})
-	if err != nil && failed == nil && !acts.IsRefusal(err) { // nothing was created
-		for i := range b.targets {
-			b.ended(i, m, 0, err)
-		}
-	}
-	if f != nil {
-		f.Close()
-	}
-	b.report(ctx)
-	return m, err
+	return b.run(ctx, actor, b.active(), false, func(*target) {})
 }
 
-// store stores a backup at all targets at the same time, so that none waits for one that hangs.
-func (b *Backups) store(ctx context.Context, m backup.Manifest, f *os.File, size int64) error {
-	errs := make([]error, len(b.targets))
+// run creates a backup and stores it at some targets. done is called for each as soon as it has ended there.
+func (b *Backups) run(ctx context.Context, actor cluster.Actor, targets []*target, automatic bool, done func(*target)) (backup.Manifest, error) {
+	var names []string
+	for _, t := range targets {
+		names = append(names, t.Name)
+	}
+	detail := "stored in " + strings.Join(names, ", ")
+	if automatic {
+		detail += ", after a change"
+	}
+	created := false
+	made, err := b.create(ctx, actor, detail, func(made made) error {
+		created, made.record.Automatic = true, automatic
+		return b.store(ctx, made, targets, done)
+	})
+	if made.file != nil {
+		made.file.Close()
+	}
+	if !created {
+		for _, t := range targets {
+			if !acts.IsRefusal(err) {
+				b.ended(t, backedup.Record{}, err)
+			}
+			done(t)
+		}
+		b.report(ctx)
+	}
+	return made.Manifest, err
+}
+
+// store stores a backup at some targets at the same time, so that none waits for one that hangs.
+func (b *Backups) store(ctx context.Context, made made, targets []*target, done func(*target)) error {
+	errs := make([]error, len(targets))
 	var all sync.WaitGroup
-	for i, t := range b.targets {
+	for i, t := range targets {
 		all.Go(func() {
-			err := t.put(f, size, m, b.closing)
-			b.ended(i, m, size, err)
-			b.report(ctx)
-			if err != nil {
+			defer done(t)
+			if err := b.storeAt(ctx, t, made); err != nil {
 				errs[i] = fmt.Errorf("the backup was not stored in %s: %w", t.Name, err)
 			}
+			b.report(ctx)
 		})
 	}
 	all.Wait()
 	return cmp.Or(errs...)
 }
 
-func (b *Backups) places() string {
-	names := ""
-	for _, t := range b.targets {
-		names += ", " + t.Name
+// storeAt stores a backup at a target, records it, and deletes the backups there that it has made unnecessary.
+func (b *Backups) storeAt(ctx context.Context, t *target, made made) error {
+	r := made.record
+	err := b.checkRoom(t, r.Size)
+	if err == nil {
+		err = t.put(made.file, r.Size, made.Manifest, b.closing)
 	}
-	return names[2:]
+	if err != nil {
+		b.ended(t, r, err)
+		return err
+	}
+	r.Target, r.Read, r.Local = t.Name, b.h.Now(), true // until the survey has found out
+	b.catalog.put(r)
+	if b.survey(ctx, t) { // nothing is deleted in favor of a backup that is no longer there
+		b.tidy(t)
+	}
+	b.ended(t, r, nil)
+	return nil
 }
 
 // put stores a backup, and gives up on a disk that does not answer. What hangs there keeps others from hanging as well.
@@ -235,41 +230,40 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 }
 
 // ended remembers how a backup went at a target.
-func (b *Backups) ended(i int, m backup.Manifest, size int64, err error) {
+func (b *Backups) ended(t *target, stored backedup.Record, err error) {
+	b.change(t, func(r *cluster.BackupRun) {
+		r.Time, r.Error = b.h.Now().UTC().Truncate(time.Second), ""
+		switch {
+		case err != nil:
+			r.Error = acts.Line(err.Error())
+		case stored.Opens == "":
+			r.Error = "the backup was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again"
+		default:
+			r.Good, r.File, r.Before, r.Size = r.Time, stored.File, r.Size, stored.Size
+		}
+	})
+}
+
+// change changes and stores the run of a target.
+func (b *Backups) change(t *target, change func(*cluster.BackupRun)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	r := &b.runs[i]
-	r.Time, r.Error = b.h.Now().UTC().Truncate(time.Second), ""
-	if err != nil {
-		r.Error = acts.Line(err.Error())
-	} else {
-		r.Good, r.File, r.Before, r.Size = r.Time, m.FileName(), r.Size, size
-		disk, local := b.targets[i].Place.(interface{ SameDisk(string) bool })
-		r.Local = local && disk.SameDisk(b.around.Dir)
+	before := t.run
+	if change(&t.run); t.run == before {
+		return
 	}
-	if err := b.h.Store.Put(store.Backups, store.Single, b.runs); err != nil {
+	var runs []cluster.BackupRun
+	for _, t := range b.targets {
+		runs = append(runs, t.run)
+	}
+	if err := b.h.Store.Put(store.Backups, store.Single, runs); err != nil {
 		b.h.Log.Error("it is not stored how the backup went", "error", err)
 	}
 }
 
-// protocolRuns is the first protocol in which nodes report their backups.
-const protocolRuns = 3
-
-// report tells the cluster, where it does not know.
-func (b *Backups) report(ctx context.Context) {
-	s, runs := b.h.State(), b.Runs()
-	if _, member := s.Nodes[b.h.Name()]; !member || s.Protocol() < protocolRuns || !b.h.Cluster.Status().Quorum {
-		return
-	}
-	if known := s.Backup.Runs[b.h.Name()]; len(runs) == len(known) && (len(runs) == 0 || reflect.DeepEqual(runs, known)) {
-		return
-	}
-	if _, err := b.h.Cluster.Apply(ctx, &cluster.ReportBackups{Runs: runs}, b.h.Self()); err != nil {
-		b.h.Log.Warn("the cluster does not know yet how the backup went", "error", err)
-	}
-}
-
-// Download creates a backup for somebody to take away. The caller closes the file.
+// Download creates a backup for somebody to take away. It does not count as stored: nobody knows where it ends up. The caller closes
+// the file.
 func (b *Backups) Download(ctx context.Context, actor cluster.Actor) (backup.Manifest, *os.File, error) {
-	return b.create(ctx, actor, "to be downloaded", func(backup.Manifest, *os.File, int64) error { return nil })
+	made, err := b.create(ctx, actor, "to be downloaded", func(made) error { return nil })
+	return made.Manifest, made.file, err
 }

@@ -10,9 +10,11 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/slots"
@@ -50,30 +52,36 @@ func (n *Secrets) Clear() {
 	}
 }
 
-// create makes a backup in a file without a name, has it checked as a whole, and gives it to use. It is recorded as an act.
-func (b *Backups) create(ctx context.Context, actor cluster.Actor, detail string, use func(backup.Manifest, *os.File, int64) error) (m backup.Manifest, f *os.File, err error) {
+// made is a backup in a file without a name.
+type made struct {
+	backup.Manifest
+	record backedup.Record
+	file   *os.File
+}
+
+// create makes a backup, has it checked as a whole, and gives it to use. It is recorded as an act. The caller closes the file.
+func (b *Backups) create(ctx context.Context, actor cluster.Actor, detail string, use func(made) error) (m made, err error) {
 	if b.h.State().Backup.Code.Digest() == "" {
-		return m, nil, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: create it on the page Backups, or with \"keyferry backup code\"")
+		return m, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: create it on the page Backups, or with \"keyferry backup code\"")
 	}
 	act := acts.Act{Actor: actor, Permission: cluster.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail}
 	err = b.h.Acts.DoLocally(ctx, act, func() error {
-		var size int64
 		b.making.Lock() // not while it is stored: a place may hang
-		m, f, size, err = b.file(ctx)
+		m, err = b.file(ctx)
 		b.making.Unlock()
 		if err != nil {
 			return err
 		}
-		if err = use(m, f, size); err == nil {
-			_, err = f.Seek(0, io.SeekStart)
+		if err = use(m); err == nil {
+			_, err = m.file.Seek(0, io.SeekStart)
 		}
 		return err
 	})
-	if err != nil && f != nil {
-		f.Close()
-		f = nil
+	if err != nil && m.file != nil {
+		m.file.Close()
+		m.file = nil
 	}
-	return m, f, err
+	return m, err
 }
 
 // nameless creates a temporary file that is gone when it is closed, or the process ends.
@@ -91,34 +99,46 @@ func anotherHandle(f *os.File) (*os.File, error) {
 }
 
 // file writes a backup and reads it again.
-func (b *Backups) file(ctx context.Context) (m backup.Manifest, f *os.File, size int64, err error) {
+func (b *Backups) file(ctx context.Context) (m made, err error) {
 	staged, err := nameless(b.around.Dir)
 	if err != nil {
-		return m, nil, 0, err
+		return m, err
 	}
 	defer staged.Close()
-	if f, err = nameless(b.around.Dir); err != nil {
-		return m, nil, 0, err
+	f, err := nameless(b.around.Dir)
+	if err != nil {
+		return m, err
 	}
 	err = b.h.Write("backup made", func() error {
 		m, err = b.write(ctx, staged, f)
 		return err
 	})
 	if err == nil {
-		size, err = f.Seek(0, io.SeekEnd)
+		m.record.Size, err = f.Seek(0, io.SeekEnd)
 	}
 	if err == nil {
-		_, err = backup.Read(f, size)
+		_, err = backup.Read(f, m.record.Size)
 	}
 	if err != nil {
 		f.Close()
-		return m, nil, 0, fmt.Errorf("the backup was not created: %w", err)
+		return made{}, fmt.Errorf("the backup was not created: %w", err)
 	}
-	return m, f, size, nil
+	return m, nil
 }
 
-func (b *Backups) write(ctx context.Context, staged, to *os.File) (backup.Manifest, error) {
-	none, s := backup.Manifest{}, b.h.State()
+// nextSecond returns the time of a new backup. File names have seconds, so it waits for the end of the one in which the last began.
+func (b *Backups) nextSecond() time.Time {
+	if now := b.h.Now(); now.Truncate(time.Second).Equal(b.created) {
+		time.Sleep(b.created.Add(time.Second).Sub(now))
+	}
+	b.created = b.h.Now().Truncate(time.Second)
+	return b.created
+}
+
+// write reads the state before the codes and keys, so these are never older than the state says.
+func (b *Backups) write(ctx context.Context, staged, to *os.File) (made, error) {
+	created := b.nextSecond()
+	none, s := made{}, b.h.State()
 	pik, err := b.around.Signer()
 	if err != nil {
 		return none, err
@@ -149,13 +169,16 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (backup.Manife
 		last = backup.Audit{Seq: s.Audit[n-1].Seq, Hash: s.Audit[n-1].Hash}
 	}
 	m := backup.Manifest{
-		Cluster: backup.Cluster{ID: s.Cluster.ID, Name: s.Cluster.Name, Generation: s.Cluster.Generation}, Node: b.h.Name(), Created: b.h.Now(), Program: b.around.Version,
+		Cluster: backup.Cluster{ID: s.Cluster.ID, Name: s.Cluster.Name, Generation: s.Cluster.Generation}, Node: b.h.Name(), Created: created, Program: b.around.Version,
 		Protocol: s.Protocol(), Index: s.Index, Audit: last, Owner: poc, Identity: pic, Level: keys.level, Lock: keys.lock, LeftOut: keys.left,
 	}
 	if s.Backup.Code.Owner == cluster.CertificateHash(poc) { // else somebody has to enter the recovery code again
 		m.Vouch = s.Backup.Code.Vouch
 	}
-	return w.Finish(to, m, pik)
+	if m, err = w.Finish(to, m, pik); err != nil {
+		return none, err
+	}
+	return made{m, backedup.NewRecord(m, s, keys.written), to}, nil
 }
 
 // writeSecrets writes what only this node knows. The codes are in memory for that long.

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/keyferry/keyferry/backup"
 )
@@ -206,63 +205,4 @@ func (d Directory) peek(e entry) File {
 	defer f.Close()
 	file.Manifest, file.Err = backup.Peek(f, file.Size)
 	return file
-}
-
-// Tidy removes old backups of one node of a cluster. It keeps the newest ones, and one for each day and month.
-func (d Directory) Tidy(ctx context.Context, m backup.Manifest) error {
-	files, err := d.List(ctx)
-	if err != nil {
-		return err
-	}
-	files = slices.DeleteFunc(files, func(f File) bool { // also those that were renamed: somebody keeps them on purpose
-		return f.Err != nil || f.Manifest.Cluster.ID != m.Cluster.ID || f.Manifest.Node != m.Node || f.Name != f.Manifest.FileName()
-	})
-	times := make([]time.Time, len(files))
-	for i, f := range files {
-		times[i] = f.Manifest.Created
-	}
-	var errs []error
-	for i, old := range spare(times) {
-		if old {
-			errs = append(errs, os.Remove(filepath.Join(d.Path, files[i].Name)))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// How many backups of a node are kept: the newest, and besides the last one of so many days, and of each month.
-const (
-	keepNewest = 14
-	keepDays   = 14
-)
-
-// spare tells which of some backups, the newest first, are not kept.
-func spare(times []time.Time) []bool {
-	old := make([]bool, len(times))
-	days, months := map[string]bool{}, map[string]bool{}
-	for i, t := range times {
-		day, month := t.UTC().Format("2006-01-02"), t.UTC().Format("2006-01")
-		newDay := !days[day] && len(days) < keepDays
-		old[i] = i >= keepNewest && !newDay && months[month]
-		days[day], months[month] = true, true
-	}
-	return old
-}
-
-// SameDisk reports whether the directory is on the disk of another one: then both are lost together.
-func (d Directory) SameDisk(other string) bool {
-	device := func(path string) (uint64, bool) {
-		info, err := os.Stat(path)
-		if err != nil {
-			return 0, false
-		}
-		s, ok := info.Sys().(*syscall.Stat_t)
-		if !ok {
-			return 0, false
-		}
-		return s.Dev, true
-	}
-	a, one := device(d.Path)
-	b, two := device(other)
-	return one && two && a == b
 }

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/backup"
 )
@@ -104,25 +103,5 @@ func TestTidy(t *testing.T) {
 	files, err := d.List(t.Context())
 	if err != nil || len(files) != 3 || files[2].Err == nil {
 		t.Errorf("listed are %+v, %v", files, err)
-	}
-}
-
-func TestSpare(t *testing.T) {
-	now := time.Date(2026, 12, 18, 23, 0, 0, 0, time.UTC)
-	var hourly []time.Time
-	for i := range 24 * 100 {
-		hourly = append(hourly, now.Add(-time.Duration(i)*time.Hour))
-	}
-	kept := map[string]int{}
-	total := 0
-	for i, old := range spare(hourly) {
-		if !old {
-			total++
-			kept[hourly[i].Format("2006-01")]++
-		}
-	}
-	// The newest 14 are of one day; 13 more days; and the newest of September, October and November.
-	if total != 14+13+3 || kept["2026-12"] != 27 || kept["2026-09"] != 1 {
-		t.Errorf("%d are kept: %v", total, kept)
 	}
 }

@@ -33,6 +33,8 @@ type keysWritten struct {
 	level string
 	lock  []byte
 	left  []backup.LeftOut
+
+	written map[string][]string // fingerprints, by slot
 }
 
 // writeKeys writes the keys of this node to a backup.
@@ -54,7 +56,8 @@ func (b *Backups) writeKeys(ctx context.Context, w *backup.Writer, by cluster.Ba
 	if err != nil {
 		return k, err
 	}
-	k.left, err = b.AddKeys(ctx, w, lock, to)
+	k.written = map[string][]string{}
+	k.left, err = b.addKeys(ctx, w, lock, to, k.written)
 	return k, err
 }
 
@@ -100,17 +103,23 @@ func (t *triedKeys) add(slot, fp string) {
 type keyPart struct {
 	slot  string
 	file  []byte
-	keys  int
-	level int // security level of the token
+	keys  []string // fingerprints
+	level int      // security level of the token
 }
 
 // AddKeys adds packages with the keys of all slots of this node to a backup, one after the other, and tells which keys are not in
 // them and why. A slot that fails is left out, too: the rest of the backup must not wait for it.
 func (b *Backups) AddKeys(ctx context.Context, w *backup.Writer, lock hsm.Lock, to hpke.PublicKey) ([]backup.LeftOut, error) {
+	return b.addKeys(ctx, w, lock, to, map[string][]string{})
+}
+
+// addKeys is AddKeys, and adds the fingerprints of the keys to written.
+func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, lock hsm.Lock, to hpke.PublicKey, written map[string][]string) ([]backup.LeftOut, error) {
 	n := 0
 	add := func(p keyPart) error {
 		n++
-		return w.Add(backup.Part{Name: fmt.Sprintf("slot-%02d", n), Kind: backup.KindKeys, Slot: p.slot, Keys: p.keys, Guard: p.level}, func(to io.Writer) error {
+		written[p.slot] = append(written[p.slot], p.keys...)
+		return w.Add(backup.Part{Name: fmt.Sprintf("slot-%02d", n), Kind: backup.KindKeys, Slot: p.slot, Keys: len(p.keys), Guard: p.level}, func(to io.Writer) error {
 			_, err := to.Write(p.file)
 			return err
 		})
@@ -190,7 +199,7 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 		if err != nil {
 			return err
 		}
-		if part.keys == 0 {
+		if len(part.keys) == 0 {
 			continue
 		}
 		if err := add(part); err != nil {
@@ -239,7 +248,11 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 		return keyPart{}, err
 	}
 	b.done += len(content.Keys)
-	return keyPart{b.slot, file, len(content.Keys), b.h.State().Slots[b.slot].Seats[b.h.Name()].Level}, nil
+	part := keyPart{slot: b.slot, file: file, level: b.h.State().Slots[b.slot].Seats[b.h.Name()].Level}
+	for _, k := range content.Keys {
+		part.keys = append(part.keys, k.Fingerprint())
+	}
+	return part, nil
 }
 
 // wrap wraps a batch of keys, and opens those again that are in a backup for the first time: a blob that does not open would be

@@ -26,8 +26,9 @@ type Place interface {
 // A Target is a place where this node stores backups: a directory, an S3-compatible store or an SFTP server. One of Directory, S3
 // and SFTP is set.
 type Target struct {
-	Name      string
-	Directory string
+	Name         string
+	Directory    string
+	OtherMachine bool // the directory is on another machine, although its file system is a local one
 
 	S3              string // https://host/bucket/prefix
 	Region          string
@@ -59,6 +60,8 @@ func (t Target) place(write func(place string, write func() error) error) (Place
 		return nil, errors.New("name one of directory, s3 and sftp")
 	case t.S3 == "" && t.Region+t.CredentialsFile+t.Profile+t.CAFile != "":
 		return nil, errors.New("region, credentials_file, profile and ca_file are for s3 only")
+	case t.Directory == "" && t.OtherMachine:
+		return nil, errors.New("other_machine is for a directory only")
 	case t.SFTP == "" && t.KeyFile+t.HostKey != "":
 		return nil, errors.New("key_file and host_key are for sftp only")
 	case t.S3 != "":
@@ -68,24 +71,21 @@ func (t Target) place(write func(place string, write func() error) error) (Place
 	case !path.IsAbs(t.Directory):
 		return nil, fmt.Errorf("the directory must be an absolute path, not %q", t.Directory)
 	}
-	return tidied{Directory{Path: t.Directory, Write: write}}, nil
+	return inDirectory{Directory{Path: t.Directory, Write: write}}, nil
 }
 
-// tidied is a directory from which old backups are removed when another one has been stored.
-type tidied struct{ Directory }
+// inDirectory is a Directory as a Place.
+type inDirectory struct{ Directory }
 
-func (d tidied) Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error {
-	if err := d.Directory.Put(from, size, m); err != nil {
-		return err
-	}
-	return d.Tidy(ctx, m)
+func (d inDirectory) Put(_ context.Context, from io.ReaderAt, size int64, m backup.Manifest) error {
+	return d.Directory.Put(from, size, m)
 }
 
-func (d tidied) Open(_ context.Context, name string) (io.ReadCloser, error) {
+func (d inDirectory) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	return d.Directory.Open(name)
 }
 
-func (d tidied) String() string { return d.Path }
+func (d inDirectory) String() string { return d.Path }
 
 // secretFile reads a file that nobody but the daemon may read.
 func secretFile(setting, path string) ([]byte, error) {

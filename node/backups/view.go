@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 )
 
 // View is how the backups of all nodes stand.
@@ -19,16 +21,42 @@ type View struct {
 	Still []string          `json:"still_closed,omitempty"`
 
 	Drills []cluster.Drill `json:"drills"` // the newest first
+
+	Coverage Coverage `json:"coverage"`
+	Opens    string   `json:"opens"` // digest of the recovery code and the backup key that new backups need
 }
 
-// Drilled is the last drill in which all keys could have been restored; nil if there is none.
+// Coverage sums up which keys the stored backups restore.
+type Coverage struct {
+	backedup.Coverage
+	Complete bool                    `json:"complete"`
+	Count    map[backedup.Status]int `json:"keys"`
+	Files    []backedup.Needed       `json:"files"`
+}
+
+// Drilled is the last drill that has passed with the current recovery code and cards; nil if there is none.
 func (v View) Drilled() *cluster.Drill {
 	for i, d := range v.Drills {
-		if d.Good() {
+		if d.Passed() && (d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed())) {
 			return &v.Drills[i]
 		}
 	}
 	return nil
+}
+
+// Changed is when the recovery code or the cards were last set.
+func (v View) Changed() time.Time {
+	if v.Code == nil || v.Cards.Set.After(v.Code.Set) {
+		return v.Cards.Set
+	}
+	return v.Code.Set
+}
+
+// IsLast reports whether a file is the last good backup of a node at a destination.
+func (v View) IsLast(f Stored) bool {
+	return slices.ContainsFunc(v.Nodes, func(n NodeView) bool {
+		return slices.ContainsFunc(n.Runs, func(r cluster.BackupRun) bool { return r.File == f.File })
+	})
 }
 
 // CodeView is what is known of the recovery code.
@@ -45,11 +73,20 @@ type NodeView struct {
 	Runs []cluster.BackupRun `json:"targets"` // empty: it stores none
 	Good time.Time           `json:"good,omitzero"`
 	Next time.Time           `json:"next"`
+
+	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // of a backup that was just created
 }
 
 // Overview tells how the backups stand, by the replicated state.
-func Overview(s *cluster.State, now time.Time) View {
+func Overview(s *cluster.State, now time.Time) View { return OverviewWith(s, backedup.Of(s), now) }
+
+// OverviewWith is Overview for a caller that has the coverage of s.
+func OverviewWith(s *cluster.State, c backedup.Coverage, now time.Time) View {
 	v := View{Every: int(Every(s.Backup.Plan) / time.Hour), At: s.Backup.Plan.At, Nodes: []NodeView{}, After: s.Backup.After, Still: s.StillClosed()}
+	v.Opens, v.Coverage = backedup.Opens(s), Coverage{c, c.Complete(), map[backedup.Status]int{}, c.Needed()}
+	for _, k := range c.Keys {
+		v.Coverage.Count[k.Status]++
+	}
 	if c := s.Backup.Code; c.Digest() != "" {
 		v.Code = &CodeView{Set: c.Set, By: c.By, Check: cluster.CheckValue(c.Digest()), Confirmed: c.Owner == cluster.CertificateHash(s.Cluster.Owner)}
 	}

@@ -4,12 +4,14 @@ package drills
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -99,6 +101,27 @@ func (l *List) Result(clusterID, node string, now time.Time) syncpkg.Drill {
 		return cmp.Or(cmp.Compare(order[a.Result], order[b.Result]), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
 	return syncpkg.Drill{Cluster: clusterID, Node: node, Time: now, Keys: keys, Backup: syncpkg.DrilledBackup{ID: m.ID, Cluster: m.Cluster.ID, Node: m.Node, Created: m.Created}}
+}
+
+// Explain adds to each missing key which backup has it instead, by the current state. It returns how many need none, because a
+// person has accepted that or has ordered them to be destroyed.
+func Explain(d syncpkg.Drill, s *cluster.State) (excused int) {
+	others := map[[2]string]backedup.File{}
+	for _, k := range backedup.OfKeys(s) {
+		others[[2]string{k.Slot, k.Fingerprint}] = k.Backup
+	}
+	for i, k := range d.Keys {
+		if k.Result != syncpkg.Missing {
+			continue
+		}
+		_, accepted := s.Acceptance(k.Slot, k.Fingerprint)
+		if _, destroyed := s.Destruction(k.Slot, k.Fingerprint); accepted || destroyed {
+			excused++
+		} else if f := others[[2]string{k.Slot, k.Fingerprint}]; f.File != "" {
+			d.Keys[i].Error = acts.Line(fmt.Sprintf("it is in %s/%s on %s; for this backup, %s", f.Target, f.File, f.Node, k.Error))
+		}
+	}
+	return excused
 }
 
 // Summary is what the cluster is told of a drill.

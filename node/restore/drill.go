@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/drills"
@@ -56,7 +57,7 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 	if err := rs.guardsEnough(b); err != nil {
 		return nil, nil, err
 	}
-	recorded, err := b.recorded(code, slots)
+	recorded, err := rs.recorded(b, code, slots)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -134,7 +135,7 @@ func (rs *Restores) guardsEnough(b backedUp) error {
 }
 
 // recorded opens the other parts of the backup, which a restore needs as well, and finds the keys that its node had.
-func (b backedUp) recorded(code *backup.Code, slots []string) (drills.Recorded, error) {
+func (rs *Restores) recorded(b backedUp, code *backup.Code, slots []string) (drills.Recorded, error) {
 	text := code.Text()
 	defer clear(text)
 	c, err := unlock(b.file, text)
@@ -143,6 +144,15 @@ func (b backedUp) recorded(code *backup.Code, slots []string) (drills.Recorded, 
 	}
 	if err != nil {
 		return nil, err
+	}
+	found := map[string][]string{}
+	for _, p := range b.packages {
+		for _, k := range p.Content.Keys {
+			found[p.Head.Header.Slot] = append(found[p.Head.Header.Slot], k.Fingerprint())
+		}
+	}
+	if rs.around.Learn != nil {
+		rs.around.Learn(b.file.Manifest, c.State, found)
 	}
 	return drills.RecordedBy(c.State, b.file.Manifest.Node, slots), nil
 }
@@ -221,7 +231,9 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 	if err != nil {
 		return err
 	}
-	result := r.list.Result(h.State().Cluster.ID, h.Name(), h.Now())
+	s := h.State()
+	result := r.list.Result(s.Cluster.ID, h.Name(), h.Now())
+	excused := drills.Explain(result, s)
 	jws, err := syncpkg.SignDrill(result, pik)
 	if err != nil {
 		return err
@@ -233,12 +245,21 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 		h.Log.Warn("old results of drills cannot be removed", "error", err)
 	}
 	told := drills.Summary(id, actor, result)
+	told.Excused, told.Opens = excused, backedup.OpensOf(r.backup.file.Manifest)
+	passed := told.Passed()
+	s.Spare(&told)
 	if _, err := h.Cluster.Apply(ctx, &cluster.RecordDrill{Drill: told}, h.Self()); err != nil {
 		return fmt.Errorf("the result is signed, but the cluster could not record it, so this drill does not count: %w", err)
 	}
-	r.pr.Say("%s could be restored, %d not; %d are not in the backup", acts.Plural(told.Proved, "key"), told.Failed, told.Absent)
-	if !told.Good() {
+	counts := fmt.Sprintf("%d verified, %d failed, %d missing", told.Proved, told.Failed, told.Absent)
+	switch {
+	case !told.Good():
+		r.pr.Say("Failed: %s", counts)
 		return fmt.Errorf("%s in the backup cannot be restored; the result names them", acts.Plural(told.Failed, "key"))
+	case passed:
+		r.pr.Say("Passed: %s", counts)
+	default:
+		r.pr.Say("Incomplete: %s", counts)
 	}
 	return nil
 }

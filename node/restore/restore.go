@@ -9,6 +9,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
@@ -39,6 +40,8 @@ type Around struct {
 
 	Dir     string          // of the node's data
 	Modules func() []string // the PKCS#11 modules that respond
+
+	Learn func(backup.Manifest, *cluster.State, map[string][]string) // is told which keys a drill has found in a backup; may be nil
 }
 
 // Slots are the slots of this node.

@@ -38,6 +38,7 @@ var (
 	Start        = []byte("start")         // the one-time code of the first start
 	Marks        = []byte("marks")         // slot label -> mark
 	Backups      = []byte("backups")       // how the last backups went
+	BackupFiles  = []byte("backup-files")  // target/file -> what a stored backup contains
 	Drills       = []byte("drills")        // id of a drill -> its signed result
 	Registered   = []byte("registered")    // module name -> what people have registered
 	HSMs         = []byte("hsms")          // other node -> what it told about its HSMs
@@ -62,7 +63,7 @@ func Open(dir string, write func(place string, write func() error) error) (*Stor
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
-		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Changes, Start, Marks, Backups, Drills, Registered, HSMs} {
+		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs} {
 			if _, err := tx.CreateBucketIfNotExists(b); err != nil {
 				return err
 			}

@@ -65,6 +65,12 @@ const Escrow = "/escrow"
 
 const Drills = "/backups/drills"
 
+// Backups is the page of backups, and BackupsPending the same for what the next automatic backup will contain.
+const (
+	Backups        = "/backups"
+	BackupsPending = Backups + "#coverage"
+)
+
 func Drill(id string) string { return Drills + "/" + url.PathEscape(id) }
 
 // Functions are what templates can call of this package.

@@ -5,137 +5,155 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
-type Backups struct {
-	Here string
-	backups.View
-	Rows   []backupRow
-	Newest time.Time // the last good backup of any node
+const (
+	drillMost   = 180 * 24 * time.Hour // after which another drill is due
+	pendingMost = 10 * time.Minute     // in which a backup follows a change
+)
+
+func backupProblem(severity, text, remedy string) Problem {
+	return Problem{severity, text, remedy, paths.Backups, "Show backups"}
 }
 
-// Stores reports whether this node has a place for backups.
-func (b Backups) Stores() bool {
-	return slices.ContainsFunc(b.Rows, func(r backupRow) bool { return r.Node == b.Here && r.Target != "" })
+// pendingBackup is a problem that the next automatic backup ends.
+func pendingBackup(text string) Problem {
+	return Problem{Warn, text, words.BackupAdvice(backedup.Pending), paths.BackupsPending, "Show backups"}
 }
 
-// drillProblems tells of backups of which nobody knows whether their keys can be restored.
-func (b Backups) drillProblems(v *Situation) []Problem {
-	if b.Newest.IsZero() || len(v.State.Backup.Code.Lock) == 0 {
-		return nil
-	}
-	if len(b.Drills) > 0 && !b.Drills[0].Good() {
-		d := b.Drills[0]
-		return []Problem{{Bad, fmt.Sprintf("%s in a backup of %s cannot be restored.", words.Plural(d.Failed, "key"), d.From), "The result of the drill names them. Create another backup, and run another drill with it.", paths.Drill(d.ID), "Show result"}}
-	}
-	since, text := b.Code.Set, "No drill has shown yet that the backups can be restored."
-	if d := b.Drilled(); d != nil {
-		since, text = d.Time, fmt.Sprintf("The last drill of a backup was %s.", words.Relative(d.Time, v.Now))
-	}
-	if v.Now.Sub(since) < drillMost {
-		return nil
-	}
-	return []Problem{{Warn, text, "Run a drill with the recovery code. It restores nothing.", paths.Drills, "Run a drill"}}
-}
+// Passing reports whether the problem is expected to end within moments, so that it need not interrupt people on other pages.
+func (p Problem) Passing() bool { return p.Path == paths.BackupsPending }
 
-// A backupRow is one node and place.
-type backupRow struct {
-	Node string
-	cluster.BackupRun
-	Mark words.Mark
-	Next time.Time
-}
-
-func NewBackups(v *Situation) Backups {
-	b := Backups{Here: v.Node, View: backups.Overview(v.State, v.Now)}
-	every := time.Duration(b.Every) * time.Hour
-	for _, n := range b.Nodes {
-		if n.Good.After(b.Newest) {
-			b.Newest = n.Good
-		}
-		if len(n.Runs) == 0 {
-			b.Rows = append(b.Rows, backupRow{Node: n.Node, Mark: backupMark(cluster.BackupRun{}, every, v.Now)})
-		}
-		for _, r := range n.Runs {
-			b.Rows = append(b.Rows, backupRow{n.Node, r, backupMark(r, every, v.Now), n.Next})
-		}
-	}
-	return b
-}
-
-// backupMark says how the backups at a place stand.
-func backupMark(r cluster.BackupRun, every time.Duration, now time.Time) words.Mark {
-	switch {
-	case r.Target == "":
-		return words.Mark{Tone: "mute", Icon: "none", Word: "Stores none"}
-	case r.Good.IsZero() && r.Error == "":
-		return words.Mark{Tone: "mute", Icon: "wait", Word: "None yet"}
-	case r.Error != "":
-		return words.Mark{Tone: Bad, Icon: "bad", Word: "Failed"}
-	case now.Sub(r.Good) > 2*every:
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "Too old"}
-	}
-	return words.Mark{Tone: "ok", Icon: "ok", Word: "Good"}
-}
-
-// drillMost is after what time another drill is due.
-const drillMost = 180 * 24 * time.Hour
-
-// backupProblems tells of backups that are missing, old or doubtful.
+// backupProblems tells of what the stored backups would not restore, and of destinations and drills that fail.
 func (v *Situation) backupProblems() []Problem {
 	b := NewBackups(v)
-	show := func(severity, text, remedy string) Problem {
-		return Problem{severity, text, remedy, "/backups", "Show backups"}
-	}
 	var list []Problem
 	if n := len(b.Still); n > 0 && len(b.After.Nodes) == 0 { // a restore by an older program has no checklist
 		list = append(list, Problem{Info, fmt.Sprintf("%s %s disabled since the cluster was restored: %s.", words.Plural(n, "account"), words.Are(n), words.And(b.Still)), "Enable the accounts that are still needed, and remove the others.", "/backups/accounts", "Show accounts"})
 	}
 	if b.Code == nil {
-		return append(list, show(Info, "There are no backups of this cluster.", "If all nodes are lost, so are its accounts, policies and audit log. A security officer can create the recovery code; then nodes create backups automatically."))
+		severity, lost := Info, "its accounts, policies and audit log"
+		if n := b.Coverage.Count[backedup.Missing]; n > 0 {
+			severity, lost = Warn, words.Plural(n, "key")+" and "+lost
+		}
+		return append(list, backupProblem(severity, "There are no backups of this cluster.", "If all nodes are lost, so are "+lost+". A security officer can create the recovery code; then nodes create backups automatically."))
 	}
 	if !b.Code.Confirmed {
-		list = append(list, show(Warn, "The recovery code does not know the new owner of the cluster.", "New backups cannot be restored until a security officer has entered the recovery code again."))
+		list = append(list, backupProblem(Warn, "The recovery code does not know the new owner of the cluster.", "No backup that can be restored is created until a security officer has entered the recovery code again."))
 	}
-	list = append(list, b.drillProblems(v)...)
-	var without []string
-	for _, r := range b.Rows {
-		switch {
-		case r.Target == "":
-			without = append(without, r.Node)
-		case r.Mark.Tone == Warn || r.Mark.Tone == Bad:
-			text := fmt.Sprintf("The last good backup of %s in %s was %s.", r.Node, r.Target, words.Relative(r.Good, v.Now))
-			if r.Good.IsZero() {
-				text = fmt.Sprintf("%s has no good backup in %s.", r.Node, r.Target)
+	return slices.Concat(list, b.keyProblems(v.Now), b.stateProblems(), b.destinationProblems(v.Now), b.drillProblems(v.Now))
+}
+
+// keyProblems has one problem for each status and cause that keys lack a backup with.
+func (b Backups) keyProblems(now time.Time) (list []Problem) {
+	for _, status := range []backedup.Status{backedup.Missing, backedup.Outdated} {
+		wanting := b.Coverage.With(status)
+		for _, cause := range backedup.Causes {
+			keys := slices.DeleteFunc(slices.Clone(wanting), func(k backedup.Key) bool { return k.Cause != cause })
+			if len(keys) == 0 {
+				continue
 			}
-			remedy := "Check that the node is running and that its clock is right."
-			if r.Error != "" {
-				remedy = "The last attempt failed: " + words.Sentence(r.Error)
+			text := keysAre(keys, "in no backup that can be restored")
+			if status == backedup.Outdated {
+				text = keysAre(keys, "backed up only with earlier names or certificates")
 			}
-			list = append(list, show(Warn, text, remedy))
-		case r.Size*2 < r.Before:
-			list = append(list, show(Warn, fmt.Sprintf("The last backup of %s in %s is less than half as large as the one before.", r.Node, r.Target), "Find out what is missing before older backups are removed."))
-		case r.Local:
-			list = append(list, show(Info, fmt.Sprintf("The backups of %s in %s are on the same disk as its data.", r.Node, r.Target), "If the disk is lost, both are. Store backups on another machine."))
+			if cause == backedup.Pending && !slices.ContainsFunc(keys, func(k backedup.Key) bool { return now.Sub(k.Since) > pendingMost }) {
+				list = append(list, pendingBackup(text))
+			} else {
+				list = append(list, backupProblem(Warn, text, words.BackupAdvice(cause)))
+			}
 		}
 	}
-	switch {
-	case len(without) == len(b.Nodes):
-		list = append(list, show(Warn, "No node stores backups.", "Add a [[backup]] section with a name and a directory to the configuration of the nodes, and restart them."))
-	case len(without) > 0:
-		list = append(list, show(Info, fmt.Sprintf("%s no backups.", doing(without, "stores", "store")), "The codes that only these nodes have are in no backup. Add a [[backup]] section with a name and a directory to their configuration."))
+	if keys := b.Coverage.With(backedup.Local); len(keys) > 0 && b.Coverage.Remote {
+		list = append(list, backupProblem(Warn, keysAre(keys, "backed up only on the machines of nodes"), "Such backups are lost with their nodes. Activate the slot on a node that has a destination on another machine."))
 	}
 	return list
 }
 
-// doing is a sentence about one node or several.
-func doing(nodes []string, one, more string) string {
-	if len(nodes) == 1 {
-		return nodes[0] + " " + one
+// keysAre is a sentence about some keys that names the first ones.
+func keysAre(keys []backedup.Key, what string) string {
+	var names []string
+	for _, k := range keys[:min(len(keys), mostNamed)] {
+		names = append(names, KeyName(coverage.KeyName{Label: k.Label, ID: k.ID, Fingerprint: k.Fingerprint})+" (slot "+k.Slot+")")
 	}
-	return words.And(nodes) + " " + more
+	if more := len(keys) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("%d more", more))
+	}
+	return fmt.Sprintf("%s %s %s: %s.", words.Plural(len(keys), "key"), words.Are(len(keys)), what, words.And(names))
+}
+
+// stateProblems tells of guards and codes that a restore would not bring back.
+func (b Backups) stateProblems() (list []Problem) {
+	c := b.Coverage
+	if !c.Known {
+		return []Problem{backupProblem(Warn, "It is not known which keys the backups contain.", "Nodes report that once all of them are upgraded. Until then, run a drill to find out.")}
+	}
+	if !c.Remote {
+		list = append(list, backupProblem(Info, "No backup is stored on another machine.", "Backups on the machine of a node are lost with it. Add a [[backup]] section with a network directory, an S3 store or an SFTP server to the configuration of the nodes, and restart them."))
+	}
+	switch {
+	case !b.Code.Confirmed: // which has its own problem, and is the cause
+	case c.Guards == backedup.Missing:
+		list = append(list, pendingBackup("No stored backup opens with the current "+b.secrets()+"."))
+	case c.Guards == backedup.Outdated:
+		list = append(list, pendingBackup("The latest changes to accounts, policies or slots are in no backup."))
+	case c.Guards == backedup.Local && c.Remote:
+		list = append(list, pendingBackup("The latest changes to accounts, policies or slots are in no backup on another machine."))
+	}
+	if len(c.Codes) > 0 && b.Code.Confirmed && c.Guards != backedup.Missing {
+		list = append(list, pendingBackup(fmt.Sprintf("The current codes of %s are in no backup.", words.And(c.Codes))))
+	}
+	return list
+}
+
+func (b Backups) secrets() string {
+	if b.Cards.Need > 0 {
+		return "recovery code and smart cards"
+	}
+	return "recovery code"
+}
+
+func (b Backups) destinationProblems(now time.Time) (list []Problem) {
+	for _, r := range b.Rows {
+		text := fmt.Sprintf("The last good backup of %s in %s was %s.", r.Node, r.Target, words.Relative(r.Good, now))
+		if r.Good.IsZero() {
+			text = fmt.Sprintf("%s has no good backup in %s.", r.Node, r.Target)
+		}
+		switch {
+		case r.Error != "":
+			list = append(list, backupProblem(Warn, text, "The last attempt failed: "+words.Sentence(r.Error)))
+		case r.Unlisted != "":
+			list = append(list, backupProblem(Warn, fmt.Sprintf("The backups of %s in %s cannot be verified, so they do not count.", r.Node, r.Target), words.Sentence(r.Unlisted)))
+		case ahead(r.Good, now):
+			list = append(list, backupProblem(Warn, fmt.Sprintf("The last backup of %s in %s is dated in the future.", r.Node, r.Target), "Check that the node is running and that its clock is right."))
+		case b.tooOld(r.BackupRun, now):
+			list = append(list, backupProblem(Warn, text, "Check that the node is running and that its clock is right."))
+		}
+	}
+	return list
+}
+
+// drillProblems tells of backups of which nobody knows whether their keys can be restored.
+func (b Backups) drillProblems(now time.Time) (list []Problem) {
+	if len(b.Drills) > 0 {
+		switch d := b.Drills[0]; {
+		case !d.Good():
+			return []Problem{{Bad, fmt.Sprintf("%s in a backup of %s cannot be restored.", words.Plural(d.Failed, "key"), d.From), "The result of the drill names them. That backup no longer counts. Run a drill with the next one.", paths.Drill(d.ID), "Show result"}}
+		case !d.Passed():
+			n := d.Absent - d.Excused
+			list = append(list, Problem{Info, fmt.Sprintf("The last drill was incomplete: %s %s not in that backup.", words.Plural(n, "key"), words.Are(n)), "The result names them, and the backups that contain them.", paths.Drill(d.ID), "Show result"})
+		}
+	}
+	since, text := b.Changed(), "No drill has shown yet that the backups can be restored."
+	if d := b.Drilled(); d != nil {
+		since, text = d.Time, fmt.Sprintf("The last drill that passed was %s.", words.Relative(d.Time, now))
+	}
+	if !b.Newest.IsZero() && now.Sub(since).Abs() >= drillMost {
+		list = append(list, Problem{Warn, text, "Run a drill with the recovery code. It restores nothing.", paths.Drills, "Run a drill"})
+	}
+	return list
 }

@@ -3,7 +3,6 @@ package situation
 import (
 	"crypto/x509"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -59,12 +58,15 @@ type Situation struct {
 	Waiting  []keysync.Waiting // keys that do not travel before a person has said so
 	Turn     uint64            // of Coverage
 	Tasks    []issuing.Task    // certificates that expire or are missing on this node
+
+	backedUp *backedUpCache // nil: see BackedUp
 }
 
 // A Source gathers the situation of a node for one answer after the other, and keeps what takes long to find.
 type Source struct {
 	coverage coverageCache
 	waiting  waitingCache
+	backedUp backedUpCache
 }
 
 // Coverage compares all keys, or returns the last comparison where nothing has changed. The number changes with it.
@@ -80,6 +82,7 @@ func (s *Source) Look(m *node.Member) *Situation {
 		Modules: m.Node().ModuleHealth(), Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(), Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
 		Coverage: list, Summary: summary, Turn: turn, Waiting: s.waiting.get(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, IdentityEnds: map[string]time.Time{}, Unnamed: map[string]string{}, ClockLimit: m.Settings.ClockLimit(),
 	}
+	v.backedUp = &s.backedUp
 	v.AppHolds = map[string]map[string]apps.Hold{}
 	for name, a := range v.State.Apps {
 		v.AppHolds[name] = m.Apps.Holds(name)
@@ -195,8 +198,7 @@ func (c *coverageCache) get(m *node.Member) ([]coverage.KeyCoverage, coverage.Su
 // sameKeys tells whether two states share all that coverage is made of. A state is immutable and shares with the one
 // before what did not change, so it is enough that the maps are the same ones.
 func sameKeys(a, b *cluster.State) bool {
-	same := func(x, y any) bool { return reflect.ValueOf(x).Pointer() == reflect.ValueOf(y).Pointer() }
-	return a == b || same(a.Nodes, b.Nodes) && same(a.Trust, b.Trust) && same(a.Slots, b.Slots) && same(a.Keys, b.Keys) && same(a.Packages, b.Packages) && same(a.Accepted, b.Accepted)
+	return a == b || sameMap(a.Nodes, b.Nodes) && sameMap(a.Trust, b.Trust) && sameMap(a.Slots, b.Slots) && sameMap(a.Keys, b.Keys) && sameMap(a.Packages, b.Packages) && sameMap(a.Accepted, b.Accepted)
 }
 
 // sameCoverage tells whether pages would show the same.

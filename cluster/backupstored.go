@@ -1,0 +1,81 @@
+package cluster
+
+import "time"
+
+// Each node keeps a catalog of its stored backups, and reports only what the others need: for each key, the newest file that restores
+// it. So the state grows with the keys, not with the backups. Package internal/backedup reads and writes these reports.
+
+// BackedUp is which stored backups of a node restore the keys of a slot.
+type BackedUp struct {
+	Node  string         `json:"node"`
+	Slot  string         `json:"slot"`
+	Files []StoredBackup `json:"files"` // the newest first
+}
+
+// A StoredBackup is a file that its node has read from a destination, and has found there since.
+type StoredBackup struct {
+	Target  string    `json:"target"`
+	File    string    `json:"file"`
+	ID      string    `json:"id"`
+	Created time.Time `json:"created"`         // by the clock of its node
+	Index   uint64    `json:"index"`           // of the state in it, which orders backups whatever the clocks say
+	Local   bool      `json:"local,omitempty"` // it is on the machine of its node
+	Opens   string    `json:"opens"`           // digest of the recovery code and the backup key that it needs
+	Keys    []byte    `json:"keys"`            // those for which it is the newest, KeyMarkSize bytes each
+}
+
+// Limits of a ReportBackedUp, which fits one command: a key is listed twice at most, for its own machine and for others.
+const (
+	KeyMarkSize    = 16
+	MaxKeyMarks    = 2 * maxKeys
+	MaxStoredFiles = 200
+)
+
+// BackedUp returns what a node has reported for a slot.
+func (s *State) BackedUp(node, slot string) []StoredBackup {
+	return s.Backup.Keys[backedUpName(node, slot)].Files
+}
+
+func backedUpName(node, slot string) string { return node + " " + slot }
+
+// ReportBackedUp replaces what its node has reported for a slot.
+type ReportBackedUp struct {
+	Slot  string         `json:"slot"`
+	Files []StoredBackup `json:"files"`
+}
+
+func (c *ReportBackedUp) Kind() string               { return "backup.keys" }
+func (c *ReportBackedUp) describe() (string, string) { return "slot/" + c.Slot, "" }
+
+func (c *ReportBackedUp) validate() error {
+	marks := 0
+	for _, f := range c.Files {
+		if len(f.Keys) == 0 || len(f.Keys)%KeyMarkSize != 0 {
+			return errorf(Invalid, "the list of the keys in a backup has %d bytes", len(f.Keys))
+		}
+		marks += len(f.Keys) / KeyMarkSize
+		if err := check(checkName("name of the destination", f.Target), checkText("the file name of the backup", f.File, maxText),
+			checkToken("id of the backup", f.ID), checkInstant("time of the backup", f.Created), checkHash("digest of what opens the backup", f.Opens)); err != nil {
+			return err
+		}
+	}
+	return check(checkLabel(c.Slot), checkRange("number of backups", len(c.Files), 0, MaxStoredFiles), checkRange("number of keys in backups", marks, 0, MaxKeyMarks))
+}
+
+func (c *ReportBackedUp) apply(s *State, m Meta) error {
+	if len(c.Files) == 0 {
+		s.forgetBackedUp(m.Node, c.Slot)
+		return nil
+	}
+	if _, err := s.slot(c.Slot); err != nil {
+		return err
+	}
+	s.Backup.Keys = with(s.Backup.Keys, backedUpName(m.Node, c.Slot), BackedUp{Node: m.Node, Slot: c.Slot, Files: c.Files})
+	return nil
+}
+
+func (s *State) forgetBackedUp(node, slot string) {
+	if s.Backup.Keys = without(s.Backup.Keys, backedUpName(node, slot)); len(s.Backup.Keys) == 0 {
+		s.Backup.Keys = nil // as a snapshot has it
+	}
+}

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/webconf/words"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) backupCoverage() *cobra.Command {
+	var slot string
+	c := &cobra.Command{
+		Use:   "coverage",
+		Short: "Show for each key the newest stored backup that restores it",
+		Long: `Show for each key the newest stored backup that restores it, or why there is none. A backup counts
+if its node has read it from the destination, still finds it there, and the current recovery code and
+smart cards open it. Downloads do not count.`,
+		Args: cobra.NoArgs,
+		RunE: list(a, func([]string) string { return "/backups/coverage?slot=" + url.QueryEscape(slot) }, func(keys []backedup.Key, row func(...any)) {
+			row("SLOT", "KEY", "FINGERPRINT", "STATE", "NEWEST BACKUP")
+			for _, k := range keys {
+				row(k.Slot, orDash(k.Label), fmt.Sprintf("%.16s", k.Fingerprint), strings.ToLower(words.BackedUpMark(k.Status).Word), orDash(strings.TrimSpace(storedWords(k.Backup)+" "+words.BackupAdvice(k.Cause))))
+			}
+		}),
+	}
+	c.Flags().StringVar(&slot, "slot", "", "only keys of the slot with this `label`")
+	return a.dataFlag(c)
+}
+
+func storedWords(f backedup.File) string {
+	if f.File == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s/%s on %s", f.Target, f.File, f.Node)
+}
+
+// coverageRows sums up what the stored backups restore.
+func coverageRows(c backups.Coverage, row func(...any)) {
+	var counts []string
+	for _, status := range backedup.Statuses {
+		if n := c.Count[status]; n > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", n, strings.ToLower(words.BackedUpMark(status).Word)))
+		}
+	}
+	switch {
+	case !c.Known:
+		row("Backups", "not known until all nodes are upgraded")
+	case !c.Complete:
+		row("Backups", `incomplete: "keyferry status" says what is missing`)
+	case !c.Survives():
+		row("Backups", "complete, but they would be lost with the nodes: store them on another machine")
+	default:
+		row("Backups", "good")
+	}
+	row("Keys", orDash(strings.Join(counts, ", ")))
+	for _, f := range c.Files {
+		row("A restore needs", fmt.Sprintf("%s, created %s, for %s", storedWords(f.File), f.Created.UTC().Format(time.RFC3339), count(f.Keys, "key")))
+	}
+}

@@ -1,0 +1,122 @@
+package backedup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"hash"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// A backup is compared with the cluster by three digests: what opens it, the guards in it, and the codes of its node.
+
+// Opens is the digest of the recovery code and the backup key that new backups need.
+func Opens(s *cluster.State) string {
+	if s.Backup.Cards.Need > 0 {
+		return opens(s.Backup.Code.Digest(), s.Backup.Cards.Lock)
+	}
+	return opens(s.Backup.Code.Digest(), s.Backup.Code.Lock)
+}
+
+// OpensOf is Opens for one backup. It is empty if nothing opens it, because the recovery code had not confirmed its owner.
+func OpensOf(m backup.Manifest) string {
+	if len(m.Vouch) == 0 {
+		return ""
+	}
+	return opens(m.Domain, m.Lock)
+}
+
+func opens(code string, lock []byte) string {
+	var compact bytes.Buffer // a manifest indents it
+	if json.Compact(&compact, lock) == nil {
+		lock = compact.Bytes()
+	}
+	d := newDigest()
+	d.line("%s %x", code, lock)
+	return d.String()
+}
+
+// Possible reports whether a backup that is created now can be restored.
+func Possible(s *cluster.State) bool {
+	return s.Backup.Code.Digest() != "" && s.Backup.Code.Owner == cluster.CertificateHash(s.Cluster.Owner)
+}
+
+// Guards is the digest of what a restore must not bring back in an older form: who may do what, and how slots are protected.
+func Guards(s *cluster.State) string {
+	d := newDigest()
+	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
+	for name, n := range inOrder(s.Nodes) {
+		d.line("node %q %q", name, n.PeerAddress) // a restore asks them whether they still run
+	}
+	for label, slot := range inOrder(s.Slots) {
+		d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
+		for _, split := range slot.Custody {
+			d.line("split %q", split.ID)
+		}
+		for node, seat := range inOrder(slot.Seats) {
+			d.line("seat %q %q %t %d", node, seat.Mode, seat.Kept, seat.Level)
+		}
+	}
+	for name, a := range inOrder(s.Accounts) {
+		d.line("account %q %d %q %t %x", name, a.Version, a.Hash, a.Disabled, a.TOTP.Sealed)
+		for _, p := range a.Passkeys {
+			d.line("passkey %q", p.ID)
+		}
+		for _, c := range a.Certificates {
+			d.line("certificate %q", c.Fingerprint)
+		}
+	}
+	for name, c := range inOrder(s.Custodians) {
+		d.line("custodian %q %q", name, c.Sealed)
+	}
+	for act, p := range inOrder(s.Policies) {
+		d.line("policy %q %d", act, p.Version)
+	}
+	for name, a := range inOrder(s.Apps) {
+		d.line("application %q %d", name, a.Version)
+	}
+	for name, c := range inOrder(s.SigningClients) {
+		d.line("client %q %q %q", name, c.Token, c.Certificate) // a restore suspends it in any case
+	}
+	d.line("escrow %q %q", slices.Sorted(maps.Keys(s.Escrow.Masters)), slices.Sorted(maps.Keys(s.Escrow.Keys)))
+	d.line("lost %q %q", slices.Sorted(maps.Keys(s.Destroyed)), slices.Sorted(maps.Keys(s.Stolen)))
+	return d.String()
+}
+
+// Codes is the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that, so
+// a backup never has an older one than the state in it says.
+func Codes(s *cluster.State, node string) string {
+	d := newDigest()
+	d.line("admin %q %q", s.Nodes[node].Serial, s.Nodes[node].Key)
+	for label, slot := range inOrder(s.Slots) {
+		if seat, has := slot.Seats[node]; has {
+			d.line("token %q %q %q %t %d %d", label, seat.Serial, seat.Mode, seat.Kept, seat.Generation, seat.CodeSince.UnixNano())
+		}
+	}
+	return d.String()
+}
+
+type digest struct{ hash.Hash }
+
+func newDigest() digest { return digest{sha256.New()} }
+
+func (d digest) line(format string, args ...any) { fmt.Fprintf(d, format+"\n", args...) }
+
+func (d digest) String() string { return hex.EncodeToString(d.Sum(nil)) }
+
+func inOrder[V any](m map[string]V) iter.Seq2[string, V] {
+	return func(yield func(string, V) bool) {
+		for _, k := range slices.Sorted(maps.Keys(m)) {
+			if !yield(k, m[k]) {
+				return
+			}
+		}
+	}
+}

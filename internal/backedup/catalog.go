@@ -1,0 +1,201 @@
+package backedup
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// A Record is what a node knows of one of its backups at one destination.
+type Record struct {
+	Target  string    `json:"target"`
+	File    string    `json:"file"`
+	Size    int64     `json:"size"`
+	ID      string    `json:"id"`
+	Created time.Time `json:"created"`
+	Index   uint64    `json:"index"`
+	Opens   string    `json:"opens,omitempty"`  // see OpensOf
+	Guards  string    `json:"guards,omitempty"` // see Guards; empty if it is not known
+	Codes   string    `json:"codes,omitempty"`  // see Codes; likewise
+
+	Keys    map[string]Keys `json:"keys,omitempty"`    // by slot
+	Partial bool            `json:"partial,omitempty"` // it has more keys than are known
+
+	Automatic bool      `json:"automatic,omitempty"` // a change caused it, not the schedule or a person
+	Local     bool      `json:"local,omitempty"`     // it is on the machine of the node
+	Read      time.Time `json:"read"`                // when it was last read as a whole
+	Absent    bool      `json:"absent,omitempty"`    // the destination does not have it, or has other bytes
+	Failed    bool      `json:"failed,omitempty"`    // in its last drill, a key could not be restored
+}
+
+// NewRecord describes a backup of s. written has the fingerprints of the keys in it, by slot.
+func NewRecord(m backup.Manifest, s *cluster.State, written map[string][]string) Record {
+	return recordOf(m).Learn(m, s, written)
+}
+
+// Learn returns the record with the keys of some slots, which a drill has found in the backup. s is the state in the backup.
+func (r Record) Learn(m backup.Manifest, s *cluster.State, found map[string][]string) Record {
+	keys := map[string]Keys{}
+	maps.Copy(keys, r.Keys)
+	for slot, fingerprints := range found {
+		keys[slot] = KeysOf(fingerprints, s.Keys[slot][m.Node].Keys)
+	}
+	r.Keys, r.Guards, r.Codes = keys, Guards(s), Codes(s, m.Node)
+	r.Partial = r.lacksKeysOf(m)
+	return r
+}
+
+func recordOf(m backup.Manifest) Record {
+	return Record{File: m.FileName(), ID: m.ID, Created: m.Created, Index: m.Index, Opens: OpensOf(m), Keys: map[string]Keys{}}
+}
+
+// lacksKeysOf reports whether the manifest counts more keys than the record names.
+func (r Record) lacksKeysOf(m backup.Manifest) bool {
+	unnamed := 0
+	for _, p := range m.Parts {
+		unnamed += p.Keys
+	}
+	for _, keys := range r.Keys {
+		unnamed -= keys.Len()
+	}
+	return unnamed != 0
+}
+
+// usable reports whether the backup is there, and opens with what people have now.
+func (r Record) usable(opens string) bool { return r.Opens == opens && !r.Absent && !r.Failed }
+
+// A Catalog is the records of a node, the newest first.
+type Catalog []Record
+
+// NewCatalog sorts records.
+func NewCatalog(records []Record) Catalog {
+	slices.SortStableFunc(records, func(a, b Record) int { return cmp.Or(cmp.Compare(b.Index, a.Index), b.Created.Compare(a.Created)) })
+	return records
+}
+
+// Put returns the catalog with a record added or replaced.
+func (c Catalog) Put(r Record) Catalog { return NewCatalog(append(c.Without(r), r)) }
+
+// Without returns the catalog without a record.
+func (c Catalog) Without(r Record) Catalog {
+	return c.Where(func(o Record) bool { return o.Target != r.Target || o.File != r.File })
+}
+
+// At returns the records of one destination.
+func (c Catalog) At(target string) Catalog {
+	return c.Where(func(r Record) bool { return r.Target == target })
+}
+
+// Where returns some of the records.
+func (c Catalog) Where(is func(Record) bool) Catalog {
+	return slices.DeleteFunc(slices.Clone(c), func(r Record) bool { return !is(r) })
+}
+
+// Newest returns the newest backup that can be restored, or the zero Record.
+func (c Catalog) Newest(s *cluster.State) Record {
+	opens := Opens(s)
+	if i := slices.IndexFunc(c, func(r Record) bool { return r.usable(opens) }); i >= 0 {
+		return c[i]
+	}
+	return Record{}
+}
+
+// Report returns what the cluster is told of a slot: for each key that a node has, the newest backup on this machine, and the newest
+// on another one.
+func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBackup) {
+	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
+		return nil
+	}
+	type need struct {
+		id    keyID
+		local bool
+	}
+	open := map[need]bool{}
+	for fp := range fingerprints(s, slot) {
+		id := idOf(fp)
+		open[need{id, true}], open[need{id, false}] = true, true
+	}
+	opens, room := Opens(s), cluster.MaxKeyMarks
+	for _, r := range c {
+		if !r.usable(opens) || len(files) == cluster.MaxStoredFiles {
+			continue
+		}
+		var newest Keys
+		for m := range r.Keys[slot].all() {
+			if n := (need{m.id, r.Local}); open[n] && room > 0 {
+				delete(open, n)
+				newest, room = newest.add(m), room-1
+			}
+		}
+		if len(newest) > 0 {
+			files = append(files, cluster.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index, Local: r.Local, Opens: r.Opens, Keys: newest})
+		}
+	}
+	return files
+}
+
+// Counting returns the names of the files on which the verdict rests.
+func (c Catalog) Counting(s *cluster.State) map[string]bool {
+	names := map[string]bool{c.Newest(s).File: true}
+	for slot := range s.Slots {
+		for _, f := range c.Report(s, slot) {
+			names[f.File] = true
+		}
+	}
+	return names
+}
+
+// fingerprints returns the keys that any node has in a slot.
+func fingerprints(s *cluster.State, slot string) map[string]bool {
+	all := map[string]bool{}
+	for _, inventory := range s.Keys[slot] {
+		for fp := range inventory.Keys {
+			all[fp] = true
+		}
+	}
+	return all
+}
+
+// Lacks returns a digest of what a backup of a node would add now to the records of one destination, or "" if it would add nothing.
+func (c Catalog) Lacks(s *cluster.State, node string) string {
+	if !Possible(s) {
+		return ""
+	}
+	opens, d, lacks := Opens(s), newDigest(), false
+	if newest, guards, codes := c.Newest(s), Guards(s), Codes(s, node); newest.Guards != guards || newest.Codes != codes {
+		d.line("%s %s %s", opens, guards, codes)
+		lacks = true
+	}
+	usable := c.Where(func(r Record) bool { return r.usable(opens) })
+	for label, slot := range inOrder(s.Slots) {
+		if seat := slot.Seats[node]; seat.State != cluster.Active || !coverage.ForBackups(seat) {
+			continue
+		}
+		for fp, h := range inOrder(s.Keys[label][node].Keys) {
+			if _, destroyed := s.Destruction(label, fp); h.Obstacle == "" && !destroyed && usable.edition(label, fp) != editionOf(h) {
+				d.line("%q %s %x", label, fp, editionOf(h))
+				lacks = true
+			}
+		}
+	}
+	if !lacks {
+		return ""
+	}
+	return d.String()
+}
+
+// edition returns the edition of a key in the newest record that has it.
+func (c Catalog) edition(slot, fingerprint string) edition {
+	id := idOf(fingerprint)
+	for _, r := range c {
+		if e, found := r.Keys[slot].find(id); found {
+			return e
+		}
+	}
+	return edition{}
+}

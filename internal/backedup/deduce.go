@@ -1,0 +1,46 @@
+package backedup
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// Deduce describes a backup of which its node has no record, such as one of an older program. The keys in it are sealed, but its
+// signed manifest says which slots it has completely, and the state says since when each key has been on the token. Where that
+// proves nothing, the record is Partial until a drill opens the backup.
+func Deduce(m backup.Manifest, s *cluster.State) Record {
+	r := recordOf(m)
+	if began, known := timeOf(m.Audit, s); known {
+		counted := map[string]int{}
+		for _, p := range m.Parts {
+			counted[p.Slot] += p.Keys
+		}
+		for slot, n := range counted {
+			if n == 0 || slices.ContainsFunc(m.LeftOut, func(l backup.LeftOut) bool { return l.Slot == slot }) {
+				continue
+			}
+			listed := maps.Clone(s.Keys[slot][m.Node].Keys)
+			maps.DeleteFunc(listed, func(_ string, h cluster.Held) bool { return h.Since.After(began) })
+			there := slices.Collect(maps.Keys(listed))
+			maps.DeleteFunc(listed, func(_ string, h cluster.Held) bool { return h.StoredSince.After(began) })
+			if len(there) <= n {
+				r.Keys[slot] = KeysOf(there, listed)
+			}
+		}
+	}
+	r.Partial = r.lacksKeysOf(m)
+	return r
+}
+
+// timeOf returns the cluster's time of the newest audit entry in a backup, if that entry is part of the history of s.
+func timeOf(a backup.Audit, s *cluster.State) (time.Time, bool) {
+	i := slices.IndexFunc(s.Audit, func(e cluster.Entry) bool { return e.Seq == a.Seq && e.Hash == a.Hash })
+	if i < 0 {
+		return time.Time{}, false
+	}
+	return s.Audit[i].Time, true
+}

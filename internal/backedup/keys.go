@@ -1,0 +1,90 @@
+// Package backedup decides which stored backup restores each key, when another backup is needed, and which ones may be deleted. It
+// is pure: it sees the replicated state and catalogs, never a file or a token. DESIGN.md explains the rules.
+package backedup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"hash/fnv"
+	"iter"
+	"slices"
+	"sort"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// Protocol is the first protocol of the cluster in which nodes report what their backups contain.
+const Protocol = 4
+
+// A keyID is the beginning of a hash of a key's fingerprint.
+type keyID [12]byte
+
+func idOf(fingerprint string) keyID {
+	sum := sha256.Sum256([]byte(fingerprint))
+	return keyID(sum[:len(keyID{})])
+}
+
+// An edition is a checksum of a key's names, certificates and purpose. The zero edition is not known, and matches none.
+type edition [cluster.KeyMarkSize - len(keyID{})]byte
+
+func editionOf(h cluster.Held) edition {
+	if h.Fingerprint == "" {
+		return edition{}
+	}
+	sum := fnv.New32a()
+	sum.Write([]byte(h.Stored + "\x00" + string(h.Certs) + "\x00" + h.Use))
+	e := edition(sum.Sum(nil))
+	e[0] |= 1
+	return e
+}
+
+// A mark stands for a key in a backup.
+type mark struct {
+	id      keyID
+	edition edition
+}
+
+// Keys are the keys of one slot in a backup: marks in the order of their IDs, as cluster.StoredBackup has them.
+type Keys []byte
+
+// KeysOf lists keys that were written to a backup. listed is the node's inventory in the state that the backup contains.
+func KeysOf(fingerprints []string, listed map[string]cluster.Held) Keys {
+	marks := make([]mark, len(fingerprints))
+	for i, fp := range fingerprints {
+		marks[i] = mark{idOf(fp), editionOf(listed[fp])}
+	}
+	slices.SortFunc(marks, func(a, b mark) int { return bytes.Compare(a.id[:], b.id[:]) })
+	var keys Keys
+	for _, m := range slices.Compact(marks) {
+		keys = keys.add(m)
+	}
+	return keys
+}
+
+func (k Keys) add(m mark) Keys { return append(append(k, m.id[:]...), m.edition[:]...) }
+
+// Len counts the keys.
+func (k Keys) Len() int { return len(k) / cluster.KeyMarkSize }
+
+func (k Keys) at(i int) mark {
+	b := k[i*cluster.KeyMarkSize:]
+	return mark{keyID(b), edition(b[len(keyID{}):])}
+}
+
+func (k Keys) all() iter.Seq[mark] {
+	return func(yield func(mark) bool) {
+		for i := range k.Len() {
+			if !yield(k.at(i)) {
+				return
+			}
+		}
+	}
+}
+
+func (k Keys) find(id keyID) (edition, bool) {
+	i, found := sort.Find(k.Len(), func(i int) int { return bytes.Compare(id[:], k[i*cluster.KeyMarkSize:][:len(id)]) })
+	if !found {
+		return edition{}, false
+	}
+	return k.at(i).edition, true
+}

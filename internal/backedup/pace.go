@@ -1,0 +1,61 @@
+package backedup
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Limits of automatic backups.
+const (
+	quiet      = 5 * time.Second // the default of Pace.Quiet
+	patience   = 12              // changes that do not end delay a backup by so many times Quiet
+	mostHourly = 20              // after so many in an hour,
+	slowed     = 5 * time.Minute // they are this far apart
+	firstRetry = time.Minute     // after one that has not helped; then twice as long each time
+)
+
+// A Pace decides when a backup follows changes, at one destination. It is given readings of a clock that never jumps.
+type Pace struct {
+	Quiet time.Duration // how long nothing must change, so that a burst of changes makes one backup
+
+	lacks          string
+	first, changed time.Time     // since the last backup began: the first change, and the last
+	retry          time.Duration // not zero if a backup was tried for lacks
+	began          []time.Time   // within the last hour
+}
+
+// Next returns when the next backup is due, or the zero time. lacks is the result of Catalog.Lacks. A backup that has not helped is
+// repeated after the time most at the latest.
+func (p *Pace) Next(lacks string, now time.Time, most time.Duration) time.Time {
+	if lacks != p.lacks {
+		p.lacks, p.changed, p.retry = lacks, now, 0
+		if p.first.IsZero() {
+			p.first = now
+		}
+	}
+	if lacks == "" {
+		p.first = time.Time{}
+		return time.Time{}
+	}
+	if p.retry > 0 {
+		return p.last().Add(min(p.retry, most))
+	}
+	wait := cmp.Or(p.Quiet, quiet)
+	due := p.first.Add(min(p.changed.Sub(p.first)+wait, patience*wait))
+	if len(p.began) >= mostHourly && due.Before(p.last().Add(slowed)) {
+		return p.last().Add(slowed)
+	}
+	return due
+}
+
+func (p *Pace) last() time.Time { return p.began[len(p.began)-1] }
+
+// Began notes that a backup has begun.
+func (p *Pace) Began(now time.Time) {
+	p.began = append(slices.DeleteFunc(p.began, func(t time.Time) bool { return now.Sub(t) > time.Hour }), now)
+	p.first, p.retry = time.Time{}, min(max(2*p.retry, firstRetry), 7*24*time.Hour)
+}
+
+// Retry makes the next backup due without the delay that failures have caused.
+func (p *Pace) Retry() { p.lacks = "" }

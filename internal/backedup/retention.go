@@ -1,0 +1,98 @@
+package backedup
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// How many backups of a node are kept at a destination, besides those that a key needs.
+const (
+	keepNewest    = 14 // of the schedule and of people
+	keepDays      = 14 // the last of those on so many days, and the last of each month
+	keepAutomatic = 3
+	keepUseless   = 1   // that nothing opens
+	keepAbsent    = 100 // records of files that are not there: a disk may be mounted again
+)
+
+// Spare returns the records of one destination that are no longer needed. Each kind of backup displaces only its own kind.
+func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
+	needed := c.needed(s)
+	var regular calendar
+	var automatic, useless, absent int
+	for i, r := range c {
+		var keep bool
+		switch {
+		case r.Absent:
+			absent++
+			keep = absent <= keepAbsent
+		case r.Opens == "":
+			useless++
+			keep = useless <= keepUseless
+		case r.Automatic:
+			automatic++
+			keep = automatic <= keepAutomatic || r.Partial
+		default:
+			keep = regular.keeps(r) || r.Partial
+		}
+		if !keep && !needed[i] {
+			spare = append(spare, r)
+		}
+	}
+	return spare
+}
+
+// needed reports for each record whether it is the last backup of a key that nobody has ordered to be destroyed. That is the newest
+// which has the key, and the newest which has it and can be restored with what people have now.
+func (c Catalog) needed(s *cluster.State) []bool {
+	type key struct {
+		slot string
+		id   keyID
+	}
+	destroyed := map[key]bool{}
+	for _, d := range s.Destroyed {
+		destroyed[key{d.Slot, idOf(d.Key.Fingerprint)}] = d.DeletedOn == "" // a program may have deleted it by mistake
+	}
+	needed, opens := make([]bool, len(c)), Opens(s)
+	for _, counts := range []func(Record) bool{
+		func(r Record) bool { return r.Opens != "" && !r.Absent },
+		func(r Record) bool { return r.usable(opens) },
+	} {
+		seen := map[key]bool{}
+		for i, r := range c {
+			if !counts(r) {
+				continue
+			}
+			for slot, keys := range r.Keys {
+				for m := range keys.all() {
+					if k := (key{slot, m.id}); !seen[k] && !destroyed[k] {
+						seen[k], needed[i] = true, true
+					}
+				}
+			}
+		}
+		if i := slices.IndexFunc(c, counts); i >= 0 { // it has the state
+			needed[i] = true
+		}
+	}
+	return needed
+}
+
+// A calendar is given backups, the newest first, and keeps the newest ones and one for each day and month.
+type calendar struct {
+	seen         int
+	days, months []string
+}
+
+func (c *calendar) keeps(r Record) bool {
+	day, month := r.Created.UTC().Format("2006-01-02"), r.Created.UTC().Format("2006-01")
+	c.seen++
+	keep := c.seen <= keepNewest
+	if len(c.days) < keepDays && !slices.Contains(c.days, day) {
+		c.days, keep = append(c.days, day), true
+	}
+	if !slices.Contains(c.months, month) {
+		c.months, keep = append(c.months, month), true
+	}
+	return keep
+}

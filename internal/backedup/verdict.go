@@ -1,0 +1,284 @@
+package backedup
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// Status says how well a key is backed up.
+type Status string
+
+// The statuses of a key.
+const (
+	Good     Status = "backed-up" // as it is now, on another machine
+	Local    Status = "local"     // as it is now, but only on the machines of nodes
+	Outdated Status = "outdated"  // only with earlier names or certificates
+	Missing  Status = "missing"   // in no backup that can be restored
+	Accepted Status = "accepted"  // outdated or missing, but it cannot leave its HSM, and a person has accepted that
+	Unknown  Status = "unknown"   // nodes report nothing until all are upgraded
+)
+
+// Statuses lists them, the best first.
+var Statuses = []Status{Good, Local, Outdated, Missing, Accepted, Unknown}
+
+// A Cause is why a key is Outdated or Missing.
+type Cause string
+
+// The causes.
+const (
+	Pending Cause = "pending"          // its slot is open, so the next backup has it
+	Closed  Cause = "slot-closed"      // the next backup after its slot is opened has it
+	NoCode  Cause = "no-recovery-code" // there is none, or it has not confirmed the owner
+	Stays   Cause = "cannot-leave"     // its HSM does not give it out
+	NoECDH  Cause = "no-ecdh"          // its HSM does not wrap keys as backups need them
+)
+
+// Causes lists them.
+var Causes = []Cause{Closed, NoCode, Stays, NoECDH, Pending}
+
+// A File is a stored backup.
+type File struct {
+	Node    string    `json:"node"`
+	Target  string    `json:"target"`
+	File    string    `json:"file"`
+	ID      string    `json:"id"`
+	Created time.Time `json:"created"`
+	Local   bool      `json:"local"` // it is lost together with its node
+}
+
+// Key is the verdict on one key.
+type Key struct {
+	Slot        string `json:"slot"`
+	Fingerprint string `json:"fingerprint"`
+	Label       string `json:"label"`
+	ID          string `json:"id"`
+	Status      Status `json:"status"`
+	Cause       Cause  `json:"cause,omitempty"`
+	Backup      File   `json:"backup,omitzero"` // the best one that restores it; of equally good ones, the newest
+
+	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
+}
+
+// Restorable reports whether a stored backup restores the key as it is now.
+func (k Key) Restorable() bool { return k.Status == Good || k.Status == Local }
+
+// Wanting reports whether the key needs another backup, or a person's decision.
+func (k Key) Wanting() bool { return k.Status == Outdated || k.Status == Missing }
+
+// Coverage is the verdict on a cluster.
+type Coverage struct {
+	Known  bool     `json:"known"`               // all nodes run a program that reports what its backups contain
+	Remote bool     `json:"remote"`              // a node has a destination on another machine
+	Guards Status   `json:"guards"`              // of accounts, policies and the settings of slots
+	Codes  []string `json:"nodes_without_codes"` // nodes whose current codes are in no backup
+	Keys   []Key    `json:"-"`                   // by slot and label; without keys that are being destroyed
+}
+
+// Complete reports whether stored backups restore all keys, guards and codes as they are now. They may be on the nodes' own machines.
+func (c Coverage) Complete() bool {
+	return c.Known && (c.Guards == Good || c.Guards == Local) && len(c.Codes) == 0 && !slices.ContainsFunc(c.Keys, Key.Wanting)
+}
+
+// Survives reports whether the coverage is Complete with the backups on other machines alone. Codes are left out: they are of use only
+// where the HSM has survived.
+func (c Coverage) Survives() bool {
+	return c.Complete() && c.Guards == Good && !slices.ContainsFunc(c.Keys, func(k Key) bool { return k.Status == Local })
+}
+
+// A Needed is a backup that is the best one for some keys.
+type Needed struct {
+	File
+	Keys int `json:"keys"`
+}
+
+// Needed returns the backups that together restore all keys that have one, the newest first.
+func (c Coverage) Needed() []Needed {
+	counts := map[File]int{}
+	for _, k := range c.Keys {
+		if k.Backup.File != "" {
+			counts[k.Backup]++
+		}
+	}
+	list := []Needed{}
+	for f, n := range counts {
+		list = append(list, Needed{f, n})
+	}
+	slices.SortFunc(list, func(a, b Needed) int {
+		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.File.File, b.File.File), cmp.Compare(a.Target, b.Target))
+	})
+	return list
+}
+
+// With returns the keys that have one of some statuses.
+func (c Coverage) With(statuses ...Status) (keys []Key) {
+	for _, k := range c.Keys {
+		if slices.Contains(statuses, k.Status) {
+			keys = append(keys, k)
+		}
+	}
+	return keys
+}
+
+// Of judges a cluster.
+func Of(s *cluster.State) Coverage { return With(s, OfKeys(s)) }
+
+// With is Of for a caller that has the result of OfKeys, which takes longest.
+func With(s *cluster.State, keys []Key) Coverage {
+	c := Coverage{Known: s.Protocol() >= Protocol, Guards: Missing, Codes: []string{}, Keys: keys}
+	opens, guards := Opens(s), Guards(s)
+	for node := range inOrder(s.Nodes) {
+		codes, stored := Codes(s, node), false
+		for _, r := range s.Backup.Runs[node] {
+			c.Remote = c.Remote || !r.Local && r.Target != ""
+			if r.Opens == opens {
+				stored = stored || r.Codes == codes
+				c.Guards = better(c.Guards, rank(r.Guards == guards, r.Local))
+			}
+		}
+		if !stored && c.Known {
+			c.Codes = append(c.Codes, node)
+		}
+	}
+	if !c.Known {
+		c.Guards = Unknown
+	}
+	return c
+}
+
+// OfKeys judges all keys.
+func OfKeys(s *cluster.State) (keys []Key) {
+	for slot := range inOrder(s.Keys) {
+		keys = append(keys, OfSlot(s, slot)...)
+	}
+	return keys
+}
+
+// OfSlot judges the keys of a slot.
+func OfSlot(s *cluster.State, slot string) (keys []Key) {
+	j := newJudge(s, slot)
+	for fp := range fingerprints(s, slot) {
+		if _, destroyed := s.Destruction(slot, fp); !destroyed {
+			keys = append(keys, j.key(fp))
+		}
+	}
+	slices.SortFunc(keys, func(a, b Key) int {
+		return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
+	})
+	return keys
+}
+
+// OfKey judges one key.
+func OfKey(s *cluster.State, slot, fingerprint string) Key { return newJudge(s, slot).key(fingerprint) }
+
+// A judge has what the keys of a slot share.
+type judge struct {
+	s        *cluster.State
+	slot     string
+	known    bool
+	possible bool
+	holders  []string
+	files    []reported // that open with what people have now, the newest first
+}
+
+type reported struct {
+	node string
+	cluster.StoredBackup
+}
+
+func newJudge(s *cluster.State, slot string) judge {
+	j := judge{s: s, slot: slot, known: s.Protocol() >= Protocol, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
+	opens := Opens(s)
+	for node := range inOrder(s.Nodes) {
+		for _, f := range s.BackedUp(node, slot) {
+			if f.Opens == opens {
+				j.files = append(j.files, reported{node, f})
+			}
+		}
+	}
+	slices.SortStableFunc(j.files, func(a, b reported) int { return cmp.Compare(b.Index, a.Index) })
+	return j
+}
+
+func (j judge) key(fp string) Key {
+	latest, current := j.copies(fp)
+	k, id := Key{Slot: j.slot, Fingerprint: fp, Label: latest.Label, ID: latest.ID, Status: Missing}, idOf(fp)
+	for _, f := range j.files {
+		e, found := Keys(f.Keys).find(id)
+		if status := rank(slices.Contains(current, e), f.Local); found && better(k.Status, status) != k.Status {
+			k.Status, k.Backup = status, File{f.node, f.Target, f.File, f.ID, f.Created, f.Local}
+		}
+		if k.Status == Good {
+			break
+		}
+	}
+	_, accepted := j.s.Acceptance(j.slot, fp)
+	switch {
+	case accepted && k.Wanting():
+		k.Status = Accepted
+	case !j.known && j.s.Backup.Code.Digest() != "":
+		k.Status = Unknown
+	case k.Wanting():
+		k.Cause, k.Since = j.cause(fp)
+	}
+	return k
+}
+
+// copies returns the copy of a key that was changed last, and the editions of all copies that are like it.
+func (j judge) copies(fp string) (latest cluster.Held, current []edition) {
+	for _, node := range j.holders {
+		if h, has := j.s.Keys[j.slot][node].Keys[fp]; has && (latest.Fingerprint == "" || h.StoredSince.After(latest.StoredSince)) {
+			latest = h
+		}
+	}
+	for _, node := range j.holders {
+		if h, has := j.s.Keys[j.slot][node].Keys[fp]; has && (h.Stored == latest.Stored || h.StoredSince.Equal(latest.StoredSince)) {
+			current = append(current, editionOf(h))
+		}
+	}
+	return latest, current
+}
+
+// cause returns the cause that is easiest to remove, of those on the nodes that hold a key.
+func (j judge) cause(fp string) (Cause, time.Time) {
+	cause := Stays
+	for _, node := range j.holders {
+		h, has := j.s.Keys[j.slot][node].Keys[fp]
+		switch seat := j.s.Slots[j.slot].Seats[node]; {
+		case !has || h.Obstacle != "":
+		case !coverage.ForBackups(seat):
+			if cause == Stays {
+				cause = NoECDH
+			}
+		case !j.possible:
+			return NoCode, time.Time{}
+		case seat.State == cluster.Active:
+			return Pending, coverage.Latest(h.Since, h.Touched(), seat.Since, j.s.Backup.Code.Set, j.s.Backup.Cards.Set)
+		default:
+			cause = Closed
+		}
+	}
+	return cause, time.Time{}
+}
+
+// rank is the status that one backup gives to something that it contains.
+func rank(current, local bool) Status {
+	switch {
+	case !current:
+		return Outdated
+	case local:
+		return Local
+	}
+	return Good
+}
+
+func better(a, b Status) Status {
+	if slices.Index(Statuses, b) < slices.Index(Statuses, a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,77 @@
+package backups
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/keyferry/keyferry/node/keysync"
+	"golang.org/x/sys/unix"
+)
+
+// builtIn is the name of the destination in the data directory, which a node uses while its configuration names no other.
+const builtIn = "local"
+
+func (b *Backups) builtInPath() string { return filepath.Join(b.around.Dir, "backups") }
+
+// addBuiltIn adds that destination. Once there are others, it stays as long as it has files: one may be the only backup of a key.
+func (b *Backups) addBuiltIn() {
+	path, retired := b.builtInPath(), len(b.targets) > 0
+	if retired {
+		if files, _ := os.ReadDir(path); len(files) == 0 || slices.ContainsFunc(b.targets, func(t *target) bool {
+			d, _ := t.directory()
+			return t.Name == builtIn || d.Path == path
+		}) {
+			return
+		}
+	} else if err := os.MkdirAll(path, 0o700); err != nil {
+		b.h.Log.Error("the directory for backups cannot be created", "error", err)
+	}
+	b.targets = append(b.targets, &target{Name: builtIn, Place: inDirectory{Directory{Path: path, Write: b.h.Write}}, retired: retired})
+}
+
+// checkRoom keeps backups in the data directory from filling the disk that the log of the cluster is on.
+func (b *Backups) checkRoom(t *target, size int64) error {
+	if d, _ := t.directory(); d.Path == b.builtInPath() && keysync.CheckRoom(b.around.Dir, keysync.DiskReserve+uint64(size)) != nil {
+		return fmt.Errorf("the disk of %s is nearly full: free space there, or add a destination on another machine", d.Path)
+	}
+	return nil
+}
+
+func (t *target) directory() (Directory, bool) {
+	d, is := t.Place.(inDirectory)
+	return d.Directory, is
+}
+
+// networkFileSystems are the types in statfs(2) whose files are on another machine.
+var networkFileSystems = []uint32{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC, unix.AFS_SUPER_MAGIC}
+
+// elsewhere reports whether the backups at a target survive the loss of the machine with the data directory. A second disk does not.
+func (t *target) elsewhere(dataDir string) bool {
+	d, is := t.directory()
+	if !is {
+		return true
+	}
+	var fs unix.Statfs_t
+	return unix.Statfs(d.Path, &fs) == nil && (t.otherMachine || slices.Contains(networkFileSystems, uint32(fs.Type))) && !d.SameDisk(dataDir)
+}
+
+// SameDisk reports whether the directory is on the disk of another one: then both are lost together.
+func (d Directory) SameDisk(other string) bool {
+	device := func(path string) (uint64, bool) {
+		info, err := os.Stat(path)
+		if err != nil {
+			return 0, false
+		}
+		s, ok := info.Sys().(*syscall.Stat_t)
+		if !ok {
+			return 0, false
+		}
+		return s.Dev, true
+	}
+	a, one := device(d.Path)
+	b, two := device(other)
+	return one && two && a == b
+}

@@ -1,0 +1,81 @@
+package backups
+
+import (
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+)
+
+// protocolRuns is the first protocol in which nodes report their backups.
+const protocolRuns = 3
+
+// Runs tells how the last backup went, at each destination of this node.
+func (b *Backups) Runs() []cluster.BackupRun {
+	s, verified := b.h.State(), b.verified()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var runs []cluster.BackupRun
+	for _, t := range b.active() {
+		r, newest := t.run, verified.At(t.Name).Newest(s)
+		r.Opens, r.Guards, r.Codes = newest.Opens, newest.Guards, newest.Codes
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+// verified returns the records of the destinations that answered when they were last listed.
+func (b *Backups) verified() backedup.Catalog {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.catalog.get().Where(func(r backedup.Record) bool {
+		return slices.ContainsFunc(b.targets, func(t *target) bool { return t.Name == r.Target && t.run.Unlisted == "" })
+	})
+}
+
+// report tells the cluster what it does not know yet.
+func (b *Backups) report(ctx context.Context) {
+	b.reporting.Lock()
+	defer b.reporting.Unlock()
+	s := b.h.State()
+	if _, member := s.Nodes[b.h.Name()]; !member || s.Protocol() < protocolRuns || !b.h.Cluster.Status().Quorum {
+		return
+	}
+	for _, news := range b.news(s) {
+		if _, err := b.h.Cluster.Apply(ctx, news, b.h.Self()); err != nil {
+			b.h.Log.Warn("the cluster does not know yet how the backup went", "error", err)
+			return
+		}
+	}
+}
+
+// news returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
+func (b *Backups) news(s *cluster.State) (news []cluster.Command) {
+	me, runs := b.h.Name(), b.Runs()
+	if s.Protocol() >= backedup.Protocol {
+		verified, slots := b.verified(), slices.Collect(maps.Keys(s.Slots))
+		for _, told := range s.Backup.Keys {
+			if _, exists := s.Slots[told.Slot]; told.Node == me && !exists {
+				slots = append(slots, told.Slot)
+			}
+		}
+		for _, slot := range slots {
+			if files := verified.Report(s, slot); !reflect.DeepEqual(files, s.BackedUp(me, slot)) {
+				news = append(news, &cluster.ReportBackedUp{Slot: slot, Files: files})
+			}
+		}
+	}
+	for i := range runs {
+		s.Spare(&runs[i])
+	}
+	if s.Backup.Code.Digest() == "" && len(b.around.Targets) == 0 {
+		runs = nil // the built-in destination begins with the recovery code
+	}
+	if !slices.Equal(runs, s.Backup.Runs[me]) {
+		news = append(news, &cluster.ReportBackups{Runs: runs})
+	}
+	return news
+}

@@ -1,0 +1,121 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"hash/fnv"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+)
+
+const (
+	lookEvery  = surveyNear             // how often the schedule is looked at
+	lookMost   = 250 * time.Millisecond // and how often at most, while the state keeps changing
+	retryAfter = time.Hour              // after a backup that failed
+)
+
+// Watch creates backups by schedule and after changes, verifies that they are still stored, and tells the cluster. It waits for no
+// destination, because any of them may hang.
+func (b *Backups) Watch(ctx context.Context) {
+	context.AfterFunc(ctx, func() { close(b.closing) })
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	for {
+		s, changed := b.h.Cluster.Watch()
+		looked, next := time.Now(), lookEvery
+		if b.h.Member() == nil {
+			b.catalog.noteDrills(s)
+			b.startSurveys(ctx, &tasks)
+			next = b.startBackup(ctx, s, &tasks)
+		}
+		b.report(ctx)
+		select {
+		case <-changed:
+		case <-b.wake:
+		case <-time.After(next):
+		case <-ctx.Done():
+		}
+		select {
+		case <-time.After(time.Until(looked.Add(lookMost))):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// startBackup starts one backup for the targets at which one is due, and returns when to look again.
+func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync.WaitGroup) (next time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var due []*target
+	now, automatic, next := time.Now(), true, lookEvery
+	for _, t := range b.active() {
+		if t.storing {
+			continue
+		}
+		most := Every(s.Backup.Plan)
+		if t.run.Error != "" {
+			most = retryAfter
+		}
+		at := t.pace.Next(b.catalog.get().At(t.Name).Lacks(s, b.h.Name()), now, most)
+		scheduled := b.scheduled(s, t.run, b.h.Now())
+		if !scheduled && (at.IsZero() || at.After(now)) {
+			if !at.IsZero() {
+				next = min(next, at.Sub(now))
+			}
+			continue
+		}
+		t.pace.Began(now)
+		due, t.storing, automatic = append(due, t), true, automatic && !scheduled
+	}
+	if len(due) > 0 {
+		tasks.Go(func() {
+			if _, err := b.run(ctx, b.h.Self(), due, automatic, func(t *target) { b.finish(&t.storing) }); err != nil {
+				b.h.Log.Error("the backup failed", "error", err)
+			}
+		})
+	}
+	return next
+}
+
+// finish ends a task of Watch.
+func (b *Backups) finish(running *bool) {
+	b.mu.Lock()
+	*running = false
+	b.mu.Unlock()
+	select {
+	case b.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Due reports whether a scheduled backup is missing at some target. One that failed is tried again after a while.
+func (b *Backups) Due(s *cluster.State, now time.Time) bool {
+	return slices.ContainsFunc(b.Runs(), func(r cluster.BackupRun) bool { return b.scheduled(s, r, now) })
+}
+
+func (b *Backups) scheduled(s *cluster.State, r cluster.BackupRun, now time.Time) bool {
+	last := Scheduled(s.Backup.Plan, b.h.Name(), now)
+	missing := func(t time.Time) bool { return t.Before(last) || t.After(now) } // the clock may have been ahead
+	return backedup.Possible(s) && missing(r.Good) && (missing(r.Time) || now.Sub(r.Time) >= retryAfter)
+}
+
+// Scheduled is the last time before now at which a node was to create a backup. Each node has a minute of its own, so that not
+// all write at once.
+func Scheduled(plan cluster.BackupPlan, node string, now time.Time) time.Time {
+	h := fnv.New32a()
+	h.Write([]byte(node))
+	first := time.Duration(plan.At)*time.Hour + time.Duration(h.Sum32()%60)*time.Minute
+	every := Every(plan)
+	since := now.Sub(time.Unix(0, 0)) - first
+	return time.Unix(0, 0).Add(since.Truncate(every) + first).UTC()
+}
+
+// Every is the time between two backups.
+func Every(plan cluster.BackupPlan) time.Duration {
+	return time.Duration(cmp.Or(plan.Every, 24)) * time.Hour
+}

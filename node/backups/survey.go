@@ -1,0 +1,191 @@
+package backups
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// A backup counts only while it is there. A survey compares a destination with the catalog.
+const (
+	surveyNear = 30 * time.Second // between two surveys of a directory, or of a destination that did not answer
+	surveyFar  = 15 * time.Minute // of a server
+	readAgain  = 24 * time.Hour   // after which a backup that counts is read as a whole again
+	readBroken = time.Hour        // or one that was damaged
+	mostFar    = 50               // of the newest files on a server are read if they have no record
+)
+
+// startSurveys starts those that are due.
+func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, t := range b.targets {
+		every := surveyFar
+		if _, near := t.directory(); near || t.run.Unlisted != "" {
+			every = surveyNear
+		}
+		if t.looking || time.Since(t.surveyed) < every {
+			continue
+		}
+		t.looking = true
+		tasks.Go(func() {
+			defer b.finish(&t.looking)
+			b.survey(ctx, t)
+		})
+	}
+}
+
+// survey brings the records of a target up to date, and reports whether it could.
+func (b *Backups) survey(ctx context.Context, t *target) bool {
+	t.surveying.Lock()
+	defer t.surveying.Unlock()
+	local, err := b.compare(ctx, t)
+	if ctx.Err() != nil {
+		return false
+	}
+	b.change(t, func(r *cluster.BackupRun) {
+		t.surveyed = time.Now()
+		if err != nil {
+			r.Unlisted = acts.Line(err.Error())
+			return
+		}
+		if r.Unlisted != "" {
+			t.pace.Retry()
+		}
+		r.Unlisted, r.Local = "", local
+	})
+	return err == nil
+}
+
+func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error) {
+	s, records := b.h.State(), b.catalog.get().At(t.Name) // first, so that each file was stored before the listing
+	l, err := t.look(ctx, b.around.Dir)
+	if err != nil {
+		return false, err
+	}
+	files, local := l.files, l.local
+	counting := records.Counting(s)
+	for _, r := range records {
+		next := r
+		next.Local = local
+		switch there := slices.ContainsFunc(files, func(f File) bool { return f.Name == r.File && f.Size == r.Size }); {
+		case !there:
+			next.Absent, next.Read = true, time.Time{}
+		case l.modified[r.File].After(r.Read) || b.readDue(r, counting[r.File]):
+			f, err := b.read(ctx, t, r.File)
+			if err != nil {
+				return false, err
+			}
+			next.Absent, next.Read = f == nil || f.Manifest.ID != r.ID, b.h.Now()
+		}
+		if next.Absent != r.Absent || next.Local != r.Local || !next.Read.Equal(r.Read) {
+			b.catalog.update(r, func(r *backedup.Record) { r.Absent, r.Local, r.Read = next.Absent, next.Local, next.Read })
+		}
+	}
+	return local, b.adopt(ctx, t, files, local)
+}
+
+// A listing is what a destination has at one moment.
+type listing struct {
+	files    []File
+	modified map[string]time.Time // of the files in a directory
+	local    bool
+	err      error
+}
+
+// look lists a target. A network disk may never answer, and then occupies a thread, so only one listing waits for it.
+func (t *target) look(ctx context.Context, dataDir string) (listing, error) {
+	silent := fmt.Errorf("%s does not answer: check the disk or the network", t)
+	if !t.listing.CompareAndSwap(false, true) {
+		return listing{}, silent
+	}
+	ctx, cancel := context.WithTimeout(ctx, listMost)
+	defer cancel()
+	done := make(chan listing, 1)
+	go func() {
+		l := listing{modified: map[string]time.Time{}, local: !t.elsewhere(dataDir)}
+		l.files, l.err = t.List(ctx)
+		if d, near := t.directory(); near {
+			for _, f := range l.files {
+				if info, err := os.Stat(filepath.Join(d.Path, f.Name)); err == nil {
+					l.modified[f.Name] = info.ModTime()
+				}
+			}
+		}
+		t.listing.Store(false)
+		done <- l
+	}()
+	select {
+	case l := <-done:
+		return l, l.err
+	case <-ctx.Done():
+		return listing{}, silent
+	}
+}
+
+// readDue reports whether it is time to verify a file again.
+func (b *Backups) readDue(r backedup.Record, counts bool) bool {
+	age := b.h.Now().Sub(r.Read).Abs()
+	return r.Absent && age > readBroken || counts && age > readAgain
+}
+
+// read verifies a stored file as a whole. It returns nil for one that is not an intact backup.
+func (b *Backups) read(ctx context.Context, t *target, name string) (*backup.File, error) {
+	ctx, cancel := context.WithTimeout(ctx, storeMost)
+	defer cancel()
+	copied, size, err := b.Fetch(ctx, t.Name+"/"+name)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	defer copied.Close()
+	f, err := backup.Read(copied, size)
+	if err != nil {
+		b.h.Log.Error("a stored backup is damaged", "destination", t.Name, "file", name, "error", err)
+		return nil, nil
+	}
+	return f, nil
+}
+
+// adopt reads the backups of this node that have no record, such as those of an older program. On a server, where nothing is
+// deleted, that is only worth it while a key is in no backup.
+func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool) error {
+	s, me := b.h.State(), b.h.Name()
+	files = slices.DeleteFunc(files, func(f File) bool { return !strings.HasPrefix(f.Name, backup.FilePrefix(s.Cluster.Name, me)) })
+	slices.SortFunc(files, newestFirst)
+	if _, near := t.directory(); !near {
+		if len(backedup.Of(s).With(backedup.Missing, backedup.Unknown)) == 0 {
+			return nil
+		}
+		files = files[:min(len(files), mostFar)]
+	}
+	for _, file := range files {
+		if t.skipped[file.Name] || b.catalog.has(t.Name, file.Name) {
+			continue
+		}
+		f, err := b.read(ctx, t, file.Name)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		t.skipped[file.Name] = true
+		if err != nil { // it may belong to another user, or be archived; that says nothing about the others
+			b.h.Log.Warn("a stored backup cannot be read, and does not count", "destination", t.Name, "error", err)
+		}
+		if f == nil || f.Manifest.FileName() != file.Name || f.Manifest.Cluster.ID != s.Cluster.ID || !s.Nodes[me].Had(cluster.KeyHash(f.Identity)) {
+			continue
+		}
+		r := backedup.Deduce(f.Manifest, s)
+		r.Target, r.Size, r.Local, r.Read = t.Name, file.Size, local, b.h.Now()
+		b.catalog.add(r)
+	}
+	return nil
+}

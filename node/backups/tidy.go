@@ -1,0 +1,50 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+)
+
+// tidy forgets the backups at a target that are no longer needed, and deletes them if it is a directory.
+func (b *Backups) tidy(t *target) {
+	t.surveying.Lock()
+	defer t.surveying.Unlock()
+	for _, r := range b.catalog.get().At(t.Name).Spare(b.h.State()) {
+		if d, near := t.directory(); near && !r.Absent {
+			if err := os.Remove(filepath.Join(d.Path, r.File)); err != nil {
+				b.h.Log.Warn("an old backup cannot be deleted", "destination", t.Name, "error", err)
+				continue
+			}
+		} else if !near {
+			t.skipped[r.File] = true
+		}
+		b.catalog.drop(r)
+	}
+}
+
+// Tidy removes old backups of one node of a cluster. Without a catalog it cannot tell which keys they contain, so it keeps all that
+// contain any. A node tidies its directories with its catalog instead.
+func (d Directory) Tidy(ctx context.Context, m backup.Manifest) error {
+	files, err := d.List(ctx)
+	if err != nil {
+		return err
+	}
+	var records []backedup.Record
+	nothing := new(cluster.State)
+	for _, f := range files { // somebody keeps those that were renamed on purpose
+		if f.Err == nil && f.Manifest.Cluster.ID == m.Cluster.ID && f.Manifest.Node == m.Node && f.Name == f.Manifest.FileName() {
+			records = append(records, backedup.Deduce(f.Manifest, nothing))
+		}
+	}
+	var errs []error
+	for _, r := range backedup.NewCatalog(records).Spare(nothing) {
+		errs = append(errs, os.Remove(filepath.Join(d.Path, r.File)))
+	}
+	return errors.Join(errs...)
+}

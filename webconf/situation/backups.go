@@ -1,0 +1,140 @@
+package situation
+
+import (
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// Backups is how the backups stand, as pages show it.
+type Backups struct {
+	Here string
+	backups.View
+	Rows   []backupRow
+	Newest time.Time // the last good backup of any node
+}
+
+// A backupRow is one node and destination.
+type backupRow struct {
+	Node string
+	cluster.BackupRun
+	Mark words.Mark
+	Next time.Time
+}
+
+func NewBackups(v *Situation) Backups {
+	b := Backups{Here: v.Node, View: backups.OverviewWith(v.State, v.BackedUp(), v.Now)}
+	for _, n := range b.Nodes {
+		if n.Good.After(b.Newest) && !ahead(n.Good, v.Now) {
+			b.Newest = n.Good
+		}
+		if len(n.Runs) == 0 {
+			b.Rows = append(b.Rows, backupRow{Node: n.Node, Mark: b.mark(cluster.BackupRun{}, v.Now)})
+		}
+		for _, r := range n.Runs {
+			b.Rows = append(b.Rows, backupRow{n.Node, r, b.mark(r, v.Now), n.Next})
+		}
+	}
+	return b
+}
+
+// Stores reports whether this node has a destination for backups.
+func (b Backups) Stores() bool {
+	return slices.ContainsFunc(b.Rows, func(r backupRow) bool { return r.Node == b.Here && r.Target != "" })
+}
+
+// ahead reports whether a backup is dated later than clocks differ.
+func ahead(t, now time.Time) bool { return t.Sub(now) > time.Hour }
+
+func (b Backups) tooOld(r cluster.BackupRun, now time.Time) bool {
+	return !r.Good.IsZero() && now.Sub(r.Good) > 2*time.Duration(b.Every)*time.Hour
+}
+
+// mark says how a destination works. Whether the backups are good is a matter of all destinations: see Verdict.
+func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
+	switch {
+	case r.Error != "":
+		return words.Mark{Tone: Bad, Icon: "bad", Word: "Failed"}
+	case r.Unlisted != "":
+		return words.Mark{Tone: Bad, Icon: "bad", Word: "Not reachable"}
+	case r.Good.IsZero():
+		return words.Mark{Tone: "mute", Icon: "wait", Word: "None yet"}
+	case ahead(r.Good, now):
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "Dated in the future"}
+	case b.tooOld(r, now):
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "Too old"}
+	case b.Coverage.Known && r.Opens != b.Opens:
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "None that can be restored"}
+	}
+	return words.Mark{Tone: "mute", Icon: "check", Word: "Stored"}
+}
+
+// Verdict is the backups of the cluster in one word.
+func (b Backups) Verdict() words.Mark {
+	switch c := b.Coverage; {
+	case b.Code == nil:
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "No backups"}
+	case !c.Known:
+		return words.Mark{Tone: "mute", Icon: "wait", Word: "Not known"}
+	case !c.Complete:
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "Incomplete"}
+	case !c.Survives():
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "On the nodes only"}
+	}
+	return words.Mark{Tone: "ok", Icon: "ok", Word: "Good"}
+}
+
+// Notes returns what the backups lack besides keys.
+func (b Backups) Notes() []Problem { return b.stateProblems() }
+
+// mostWanting is how many keys the page lists that lack a good backup.
+const mostWanting = 50
+
+// Wanting returns the first keys that lack a good backup, the worst first. Keys on the nodes only are left out as long as there is
+// no other place for them.
+func (b Backups) Wanting() []backedup.Key {
+	c := b.Coverage
+	keys := slices.Concat(c.With(backedup.Missing), c.With(backedup.Outdated))
+	if c.Remote {
+		keys = append(keys, c.With(backedup.Local)...)
+	}
+	keys = append(keys, c.With(backedup.Accepted)...)
+	return keys[:min(len(keys), mostWanting)]
+}
+
+// BackedUp judges the backups.
+func (v *Situation) BackedUp() backedup.Coverage {
+	if v.backedUp == nil {
+		return backedup.Of(v.State)
+	}
+	return v.backedUp.get(v.State)
+}
+
+// A backedUpCache keeps the verdicts on all keys while nothing has changed that they depend on.
+type backedUpCache struct {
+	mu    sync.Mutex
+	state *cluster.State
+	keys  []backedup.Key
+}
+
+func (c *backedUpCache) get(s *cluster.State) backedup.Coverage {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if old := c.state; old == nil || !sameKeys(s, old) || !sameMap(s.Backup.Keys, old.Backup.Keys) || !sameMap(s.Destroyed, old.Destroyed) ||
+		backedup.Opens(s) != backedup.Opens(old) || backedup.Possible(s) != backedup.Possible(old) {
+		c.keys = backedup.OfKeys(s)
+	}
+	c.state = s
+	return backedup.With(s, c.keys)
+}
+
+// sameMap reports whether two states share a map.
+func sameMap[V any](a, b map[string]V) bool {
+	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
+}

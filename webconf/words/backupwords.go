@@ -1,0 +1,49 @@
+package words
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// BackedUpMark says how well a key is backed up.
+func BackedUpMark(s backedup.Status) Mark {
+	switch s {
+	case backedup.Good:
+		return Mark{Tone: "ok", Icon: "ok", Word: "Backed up"}
+	case backedup.Local:
+		return Mark{Tone: "warn", Icon: "warn", Word: "Backed up on the nodes only"}
+	case backedup.Outdated:
+		return Mark{Tone: "warn", Icon: "warn", Word: "Changed since its last backup"}
+	case backedup.Accepted:
+		return Mark{Tone: "mute", Icon: "check", Word: "Accepted without a current backup"}
+	case backedup.Unknown:
+		return Mark{Tone: "mute", Icon: "wait", Word: "Not known until all nodes are upgraded"}
+	}
+	return Mark{Tone: "warn", Icon: "warn", Word: "In no backup"}
+}
+
+var backupAdvice = map[backedup.Cause]string{
+	backedup.Pending: "A backup follows automatically. If it does not, check that the node is running, and read its log.",
+	backedup.Closed:  "Activate the slot. A backup follows automatically; then you can deactivate the slot again.",
+	backedup.NoCode:  "A security officer must enter the recovery code under Backups. Then a backup follows automatically.",
+	backedup.Stays:   "Such a key cannot leave its HSM. Back it up with the tools of the HSM or replace it, or accept on the key's page that it stays there.",
+	backedup.NoECDH:  "The HSM cannot wrap keys with ECDH, which backups need. Add a node with another HSM to the slot, or use the tools of the HSM.",
+}
+
+// BackupAdvice says what removes the cause for which a key lacks a backup; empty if there is none.
+func BackupAdvice(c backedup.Cause) string { return backupAdvice[c] }
+
+// LeftOut continues a sentence about a backup with the keys that are not in it; empty if there are none.
+func LeftOut(list []backup.LeftOut) string {
+	var parts []string
+	for _, l := range list {
+		parts = append(parts, fmt.Sprintf("%s of slot %s (%s)", Plural(l.Keys, "key"), l.Slot, l.Why))
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return ". It does not contain " + coverage.Some(parts) + "."
+}
