@@ -10,12 +10,12 @@ PORT_BASE ?= 8440
 
 # What building and the demo need, and what the tests need on top of it.
 DEMO_PKGS := gcc libc6-dev softhsm2 opensc openssl
-TEST_PKGS := curl iproute2 libnss3 libnss3-tools jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libarchive-tools 7zip zip zstd bzip2 xz-utils python3 optional:opendnssec-enforcer-sqlite3
+TEST_PKGS := curl iproute2 libnss3 libnss3-tools jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 optional:opendnssec-enforcer-sqlite3
 
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-model race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-model test-s3 race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -74,6 +74,13 @@ RACE_NODES := TestTravel|TestDeletionsFollow|TestWithoutQuorum|TestRestart
 test-race-nodes:
 	@for name in $(subst |, ,$(RACE_NODES)); do grep -q "^func $$name(" node/*_test.go || { echo "RACE_NODES: there is no $$name"; exit 1; }; done
 	$(GO_TEST) $(RACE) -run '^($(RACE_NODES))$$' ./node
+
+# MinIO is not in Debian, so make test leaves this out.
+MINIO ?= bin/minio/bin/minio
+bin/minio/bin/minio:
+	micromamba create -y -q -p $(CURDIR)/bin/minio -c conda-forge minio-server
+test-s3: $(MINIO) ## backups to a real S3 server: MinIO from conda-forge (needs micromamba), or the program at the path MINIO
+	KEYFERRY_MINIO=$(abspath $(MINIO)) $(GO) test -run '^TestMinIO$$' -count=1 -v ./node/backups
 
 race: deps-test ## every test with the race detector, also those of the daemons
 	$(GO) test $(RACE) -timeout 40m ./...

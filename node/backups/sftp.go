@@ -202,7 +202,9 @@ func (c connection) entries(prefix string) ([]entry, error) {
 			found = append(found, entry{e.Name(), e.Size()})
 		}
 	}
-	return found, nil
+	// A server can list a name twice.
+	slices.SortFunc(found, func(a, b entry) int { return strings.Compare(a.name, b.name) })
+	return slices.CompactFunc(found, func(a, b entry) bool { return a.name == b.name }), nil
 }
 
 func (s *server) Open(ctx context.Context, name string) (io.ReadCloser, error) {
