@@ -39,6 +39,9 @@ func (s Slot) vacated(gone func(node string) bool) Slot {
 	return s
 }
 
+// Guarded reports whether the token waited for people after a restart.
+func (v Vacancy) Guarded() bool { return v.strictness() > 0 }
+
 // strictness orders tokens by how many people it takes to open them.
 func (v Vacancy) strictness() int {
 	if v.Mode == Manual && v.Kept {

@@ -36,6 +36,7 @@ type Entrance struct {
 
 	making   sync.Mutex   // held while a cluster is founded or joined, so that it happens once at a time
 	reserved net.Listener // for other nodes, until the member takes it over; under making
+	sealed   net.Listener // see showSealed; set once, when the node starts
 
 	backup *restore.Upload // of a lost cluster
 
@@ -62,7 +63,7 @@ const (
 
 func newEntrance(n *Node) *Entrance {
 	e := &Entrance{n: n}
-	e.backup = restore.NewUpload(restore.UploadAround{Dir: n.cfg.Dir, PeerAddress: n.cfg.PeerAddress, MayEnter: e.open, HasHSM: n.hasHSM})
+	e.backup = restore.NewUpload(restore.UploadAround{Dir: n.cfg.Dir, PeerAddress: n.cfg.PeerAddress, PasskeyDomain: n.cfg.PasskeyDomain, MayEnter: e.open, HasHSM: n.hasHSM})
 	e.ctx, e.stop = context.WithCancel(context.Background())
 	return e
 }
@@ -287,6 +288,7 @@ func (e *Entrance) Now() Entry {
 // close ends an attempt and waits for its end.
 func (e *Entrance) close() {
 	e.stop()
+	e.endSealed()
 	e.tasks.Wait()
 }
 
@@ -345,6 +347,7 @@ func (n *Node) mayEnter() (rec identityRecord, done func(), err error) {
 
 // listener is what was reserved for other nodes, or a new one for a node that was a member before.
 func (e *Entrance) listener(address string) (net.Listener, error) {
+	e.endSealed()
 	if ln := e.reserved; ln != nil {
 		e.reserved = nil
 		return ln, nil

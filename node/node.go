@@ -163,6 +163,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	if why := sealer.Where().Sealed; why != "" {
 		n.log.Error("this node is sealed: its slots stay closed, and it takes no part in its cluster", "why", why, "next", "keyferry unseal")
+		n.showSealed()
 		return n, nil
 	}
 	if err := n.resume(ctx); err != nil {

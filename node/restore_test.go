@@ -21,6 +21,13 @@ const annasPassword = "correct horse battery"
 // saved has a cluster with people and a slot, and returns its last backup and the recovery code.
 func saved(t *testing.T, m *Member) (file []byte, code string) {
 	t.Helper()
+	threePeople(t, m)
+	return lastBackup(t, m)
+}
+
+// threePeople creates anna, who has every role, the crypto officer carl and the security officer olga.
+func threePeople(t *testing.T, m *Member) {
+	t.Helper()
 	first, err := m.Accounts.NewFirstCode()
 	if err != nil {
 		t.Fatal(err)
@@ -37,6 +44,11 @@ func saved(t *testing.T, m *Member) (file []byte, code string) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// lastBackup creates the recovery code and a backup.
+func lastBackup(t *testing.T, m *Member) (file []byte, code string) {
+	t.Helper()
 	code = recoveryCode(t, m)
 	_, f, err := m.Backups.Download(t.Context(), console)
 	if err != nil {

@@ -3,6 +3,7 @@ package webconf
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/slots"
@@ -31,8 +32,30 @@ func guestWords(g slots.Guest) string {
 	if g.Mode == cluster.Generated {
 		code = g.Node + " opens it without people"
 	}
+	if g.Custodians {
+		return fmt.Sprintf("%s created it. It joins the slot automatically once the custodians have entered their passphrases. Admit it only to use it without them.", words.ByWord(g.By))
+	}
+	if g.Lost.Mode != "" {
+		return fmt.Sprintf("%s created it, and %s; its security level is %s. %s", words.ByWord(g.By), code, levelNumber(g.Level), lostWords(g.Lost))
+	}
 	if len(g.Guards) == 0 {
 		return fmt.Sprintf("%s created it, and %s.", words.ByWord(g.By), code)
 	}
 	return fmt.Sprintf("%s created it, and %s; on %s, people guard the code.", words.ByWord(g.By), code, words.And(g.Guards))
+}
+
+// lostWords say how the token was guarded that a new one replaces after a restore.
+func lostWords(v cluster.Vacancy) string {
+	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeOf(v.Mode, cluster.CodeFacts{Kept: v.Kept}))
+	if v.Level > cluster.LevelSoftware {
+		was += fmt.Sprintf(", with security level %d in module %s", v.Level, v.Module)
+	}
+	return was + "."
+}
+
+func levelNumber(level int) string {
+	if level == 0 {
+		return "not set"
+	}
+	return strconv.Itoa(level)
 }

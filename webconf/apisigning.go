@@ -56,3 +56,7 @@ func apiAddSigningClient(c *call, q signing.NewClient) (addedClient, error) {
 func apiRevokeSigningClient(c *call) (nothing, error) {
 	return nothing{}, c.m.Signing.Revoke(c.Request().Context(), c.actor, c.Param("name"))
 }
+
+func apiResumeSigningClient(c *call) (nothing, error) {
+	return nothing{}, c.m.Signing.Resume(c.Request().Context(), c.actor, c.Param("name"))
+}

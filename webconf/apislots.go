@@ -22,13 +22,14 @@ func apiHSMs(c *call) (hsms.Overview, error) {
 }
 
 type slotsAnswer struct {
+	Node  string         `json:"node"` // this one
 	Here  []slots.View   `json:"here"`
 	Slots []cluster.Slot `json:"slots"` // of the whole cluster, by label
 }
 
 func apiSlots(c *call) (slotsAnswer, error) {
 	slots := c.m.State().Slots
-	a := slotsAnswer{Here: c.m.Slots.Here(), Slots: []cluster.Slot{}}
+	a := slotsAnswer{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []cluster.Slot{}}
 	for _, label := range slices.Sorted(maps.Keys(slots)) {
 		a.Slots = append(a.Slots, slots[label])
 	}

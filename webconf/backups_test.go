@@ -77,6 +77,7 @@ func restorePages(text string) (list []page) {
 	v := restore.ClusterView{Cluster: text, Node: "node1", Created: time.Now(), Nodes: []string{"node1"}, People: []restore.Account{{Name: text}, {Name: "b"}}}
 	same, obstacle := v, v
 	same.SameHSM, same.Slots, same.Approval = true, []string{text}, &restore.Approval{Needs: 1, Role: cluster.Auditor}
+	same.Restorers, same.Clients = cluster.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}, []string{text}
 	obstacle.Obstacle = text
 	for _, one := range []restoreView{{Here: text}, {ClusterView: v, Brought: true}, {ClusterView: v, Open: true}, {ClusterView: same, Open: true}, {ClusterView: obstacle, Open: true}} {
 		for _, f := range []*form{newForm("restore", nil), failed("restore", text), failed("code", text), failed("file", text)} {

@@ -36,6 +36,9 @@ type slotFormView struct {
 	Fixed   bool   // only the HSM's own tools can change the token's code
 	Named   string // hsm.Maker.Named
 	Form    string // what codes of this HSM look like, where that is special
+
+	Lost      cluster.Vacancy // the token whose place it takes after a restore
+	LostWords string
 }
 
 func newSlotPage(c *call) error {
@@ -88,10 +91,13 @@ func newSlotFormView(s *situation.Situation, f *form, modules []string, kept boo
 		f.Values.Set("sync", usual)
 	}
 	if f.Value("mode") == "" {
-		f.Values.Set("mode", slots.UsualMode(slot.Seats, taken))
-		if v.Shared {
+		f.Values.Set("mode", slots.ProposedMode(slot, s.Node, taken))
+		if f.Value("mode") == cluster.Shared {
 			f.Values.Set("mode", cluster.Manual)
 		}
+	}
+	if lost, vacant := slot.Vacancy(s.Node); vacant {
+		v.Lost, v.LostWords, v.Module = lost, lostWords(lost), cmp.Or(v.Module, lost.Module)
 	}
 	return v
 }
@@ -131,7 +137,9 @@ func newSlotNote(c *call, n slots.NewSlot) string {
 			note += fmt.Sprintf(" It holds %s. Other nodes get these keys only if somebody releases or copies them: see “Synchronization” below.", words.Plural(keys, "key"))
 		}
 	}
-	if v, err := c.m.Slots.One(n.Label); err == nil && v.Waits {
+	if v, err := c.m.Slots.One(n.Label); err == nil && v.Waits && v.Custodians {
+		note += " It gets no keys until its custodians have entered their passphrases under “Activation”, within an hour."
+	} else if err == nil && v.Waits {
 		note += " No keys are copied to or from this node until a security officer admits it."
 	}
 	return note

@@ -181,6 +181,7 @@ func keyRoutes() []route {
 
 		{get, signingPath, cluster.MayView, signingClientsPage, none},
 		{post, signingPath, cluster.MayManageKeys, addSigningClient, small},
+		{post, signingPath + "/resume", cluster.MayManageKeys, resumeSigningClient, small},
 		{post, signingPath + "/revoke", cluster.MayManageKeys, revokeSigningClient, small},
 	}
 }
@@ -426,6 +427,7 @@ func apiWorkRoutes() []route {
 		{post, v1 + "/applications/:name/restart", cluster.MayRestartApps, answerTo(apiRestart), small},
 		{get, v1 + "/signing-clients", cluster.MayView, answer(apiSigningClients), none},
 		{post, v1 + "/signing-clients", cluster.MayManageKeys, answerTo(apiAddSigningClient), small},
+		{post, v1 + "/signing-clients/:name/resume", cluster.MayManageKeys, answer(apiResumeSigningClient), none},
 		{remove, v1 + "/signing-clients/:name", cluster.MayManageKeys, answer(apiRevokeSigningClient), none},
 		{get, v1 + "/people/:name/sessions", cluster.MayManageAccounts, answer(apiSessions), none},
 		{post, v1 + "/people/:name/sessions/end", cluster.MayManageAccounts, answerAbout((*call).otherAccount, apiEndSessions), small},

@@ -17,11 +17,12 @@ import (
 const signingPath = "/signing-clients"
 
 type signingView struct {
-	Clients []signingRow
-	Slots   []string
-	URL     string
-	Made    *addedClient // just now, with its access token
-	Add     *form        // what the form for a new one shows
+	Clients   []signingRow
+	Suspended []string // by a restore
+	Slots     []string
+	URL       string
+	Made      *addedClient // just now, with its access token
+	Add       *form        // what the form for a new one shows
 }
 
 // A signingRow is one program.
@@ -41,7 +42,7 @@ func (v signingView) Kinds() (list []choice) {
 }
 
 func newSigningView(s *cluster.State, now time.Time, url string) signingView {
-	v := signingView{Slots: slices.Sorted(maps.Keys(s.Slots)), URL: url + signPath}
+	v := signingView{Suspended: s.SuspendedClients(), Slots: slices.Sorted(maps.Keys(s.Slots)), URL: url + signPath}
 	v.Add = newForm("client", map[string]string{"uses": cluster.UseOther, "per_minute": strconv.Itoa(signing.DefaultPerMinute), "days": "365"})
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
 		c := s.SigningClients[name]
@@ -105,6 +106,15 @@ func revokeSigningClient(c *call) error {
 		return c.again(f, "name", err, func(c *call, f *form) error { return showSigning(c, f, nil) })
 	}
 	return c.done(signingPath, fmt.Sprintf("The signing client %s has been revoked on all nodes.", name))
+}
+
+func resumeSigningClient(c *call) error {
+	f := c.readForm("resume")
+	name := f.text("name")
+	if err := c.m.Signing.Resume(c.Request().Context(), c.actor, name); err != nil {
+		return c.again(f, "", err, func(c *call, f *form) error { return showSigning(c, f, nil) })
+	}
+	return c.done(signingPath, fmt.Sprintf("The signing client %s has been resumed.", name))
 }
 
 // An addedClient is a program that was registered, with its access token if it has one.

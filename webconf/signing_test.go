@@ -28,6 +28,7 @@ func signingPages(v *situation.Situation, text string) []page {
 	s := *v.State
 	c := cluster.SigningClient{Name: "build", Slot: text, Keys: []string{text, text}, Uses: []string{cluster.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Signed: map[string]cluster.Signed{"node1": {Count: 1200, Last: v.Now}}}
 	old := cluster.SigningClient{Name: "old", Slot: text, Uses: cluster.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
+	c.Suspended = true
 	s.SigningClients = map[string]cluster.SigningClient{"build": c, "old": old}
 	full := newSigningView(&s, v.Now, v.Node)
 	made := full

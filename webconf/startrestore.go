@@ -68,22 +68,33 @@ func unlockBackup(c *call) error {
 	return c.redirect("/restore")
 }
 
-// restorers is how many people the page has fields for.
-const restorers = 3
+const (
+	spareRestorers = 2  // fields for people besides those who are needed
+	mostRestorers  = 50 // four roles can approve, and a policy asks for at most ten people
+)
+
+// Rows numbers the fields for the people who have to take part, and More those for others.
+func (v restoreView) Rows() []int { return numbers(1, v.needed()) }
+func (v restoreView) More() []int { return numbers(v.needed()+1, v.needed()+spareRestorers) }
+
+func (v restoreView) needed() int { return max(1, len(v.Restorers.Needed)) }
+
+func numbers(from, to int) (list []int) {
+	for n := from; n <= to; n++ {
+		list = append(list, n)
+	}
+	return list
+}
 
 func restoreCluster(c *call) error {
-	var secret []string
-	for i := range restorers {
-		secret = append(secret, fmt.Sprintf("password%d", i+1))
-	}
-	f := c.readForm("restore", secret...)
+	f := c.readForm("restore", "password*")
 	if !c.srv.tries.allow(c.RealIP()) {
 		return errTooFast
 	}
 	var people []restore.Credentials
-	for i, field := range secret {
-		if name := f.text(fmt.Sprintf("name%d", i+1)); name != "" {
-			people = append(people, restore.Credentials{Name: name, Password: f.secret(field)})
+	for _, n := range numbers(1, mostRestorers) {
+		if name := f.text(fmt.Sprint("name", n)); name != "" {
+			people = append(people, restore.Credentials{Name: name, Password: f.secret(fmt.Sprint("password", n))})
 		}
 	}
 	if len(people) == 0 {

@@ -14,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/restore"
 	"github.com/spf13/cobra"
 )
 
@@ -309,9 +308,10 @@ does not stop the others: the command names it, and fails.
 
 With --as, restore a cluster of which no node is left. Run this on a node that does not belong to a cluster
 yet. It asks for the recovery code and for the password of each account that --as names, as it was
-when the backup was created. At least one of them must be a security officer.
+when the backup was created. At least one of them must be a security officer, and policies can require
+their approvers: --dry-run shows who has to take part.
 
-All other accounts are disabled until a security officer enables them. Then invite more nodes.`,
+All other accounts are disabled until a security officer enables them, and signing clients are suspended.`,
 		Example: "  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --slot IssuingCA --key ca-2027\n  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --as anna",
 		Args:    keys.args,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -323,51 +323,14 @@ All other accounts are disabled until a security officer enables them. Then invi
 			if keys.wanted() {
 				return a.restoreKeysFrom(c.Context(), from, keys)
 			}
-			if len(people) == 0 {
+			if len(people) == 0 && !keys.dryRun {
 				return errors.New("say what to restore: keys, with --slot or --all-slots, or a lost cluster, with --as and at least one of its security officers")
 			}
-			var v restore.ClusterView
-			if err := upload(c.Context(), a.client(), "/restore/file", from.file, &v); err != nil {
-				return err
-			}
-			prompts := []string{"Recovery code"}
-			for _, p := range people {
-				prompts = append(prompts, "Password of "+p)
-			}
-			secrets, err := a.secrets(prompts...)
-			if err != nil {
-				return err
-			}
-			return a.restore(c.Context(), people, secrets, yes)
+			return a.restoreCluster(c.Context(), from, people, yes, keys.dryRun)
 		},
 	}
 	c.Flags().StringSliceVar(&people, "as", nil, "`account` whose owner restores; give several if a policy asks for more people")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	keys.flags(c)
 	return a.dataFlag(c)
-}
-
-func (a *app) restore(ctx context.Context, people []string, secrets [][]byte, yes bool) error {
-	code := string(secrets[0])
-	v, err := post[restore.ClusterView](ctx, a.client(), "/restore/preview", map[string]string{"code": code})
-	if err != nil {
-		return err
-	}
-	if v.Obstacle != "" {
-		return fmt.Errorf("nothing was changed: %s", v.Obstacle)
-	}
-	fmt.Fprintf(a.err, "Cluster %s as of %s (%s), created by %s: %s, %s, %s.\n", printable(v.Cluster), v.Created.Format("2006-01-02 15:04 UTC"), ago(v.Created), v.Node,
-		count(len(v.Nodes), "node"), count(len(v.Slots), "slot"), count(len(v.People), "account"))
-	if err := a.confirm(yes, "This node continues with this backup, and all nodes of before are left behind. Restore the cluster?"); err != nil {
-		return err
-	}
-	var who []restore.Credentials
-	for i, name := range people {
-		who = append(who, restore.Credentials{Name: name, Password: string(secrets[i+1])})
-	}
-	if err := a.client().do(ctx, http.MethodPost, "/restore", map[string]any{"code": code, "people": who}, nil); err != nil {
-		return err
-	}
-	fmt.Fprintln(a.out, "The cluster is restored, with this node as its only one. Log in to WebConf, enable the accounts that are still needed, and invite more nodes.")
-	return nil
 }

@@ -29,7 +29,7 @@ func (q *keysFromBackup) flags(c *cobra.Command) {
 	c.Flags().StringArrayVar(&q.slots, "slot", nil, "restore only keys, to the slot with this `label`; can be repeated")
 	c.Flags().BoolVar(&q.all, "all-slots", false, "restore only keys, to all slots in the backup")
 	c.Flags().StringArrayVar(&q.keys, "key", nil, "`label`, ID or fingerprint of a key; can be repeated (default: all that are missing and were not deleted or destroyed)")
-	c.Flags().BoolVar(&q.dryRun, "dry-run", false, "show which keys would be restored, and change nothing")
+	c.Flags().BoolVar(&q.dryRun, "dry-run", false, "show what would be restored, and change nothing")
 	c.Flags().BoolVar(&q.deleted, "deleted", false, "also restore keys that were deleted on this node")
 	c.Flags().BoolVar(&q.destroyed, "destroyed", false, "also restore keys that were destroyed on every node")
 	c.Flags().BoolVar(&q.other, "other-cluster", false, "accept keys from a backup of another cluster")

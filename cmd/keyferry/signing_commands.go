@@ -19,7 +19,7 @@ func (a *app) signingCommand() *cobra.Command {
 slot. They need no PKCS#11 module and no authentication code.`,
 		Args: cobra.NoArgs,
 		RunE: list(a, at("/signing-clients"), func(list []cluster.SigningClient, row func(...any)) {
-			row("CLIENT", "SLOT", "KEYS", "USES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST")
+			row("CLIENT", "SLOT", "KEYS", "USES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "")
 			for _, c := range list {
 				keys, by, all, last := "all", "token", c.Total(), "-"
 				if len(c.Keys) > 0 {
@@ -31,11 +31,15 @@ slot. They need no PKCS#11 module and no authentication code.`,
 				if all.Count > 0 {
 					last = ago(all.Last)
 				}
-				row(c.Name, c.Slot, keys, strings.Join(c.Uses, ","), by, c.Until.Local().Format(time.DateOnly), all.Count, last)
+				note := ""
+				if c.Suspended {
+					note = "suspended by a restore: resume or revoke it"
+				}
+				row(c.Name, c.Slot, keys, strings.Join(c.Uses, ","), by, c.Until.Local().Format(time.DateOnly), all.Count, last, note)
 			}
 		}),
 	})
-	c.AddCommand(a.signingAdd(), a.signingRevoke())
+	c.AddCommand(a.signingAdd(), a.signingResume(), a.signingRevoke())
 	return c
 }
 
@@ -86,6 +90,18 @@ To change a client, add another one, and revoke the old one when the program has
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute, "`requests` per minute that each node accepts")
 	c.MarkFlagRequired("slot")
 	return c
+}
+
+func (a *app) signingResume() *cobra.Command {
+	return &cobra.Command{
+		Use:   "resume NAME",
+		Short: "Let a signing client sign again after a restore",
+		Long: `A restore of the cluster suspends all signing clients, because one may have been revoked after the
+backup was created. A resumed client signs with the same token or certificate as before. Resuming
+needs the same approvals as adding a client.`,
+		Args: cobra.ExactArgs(1),
+		RunE: a.tell(http.MethodPost, "/signing-clients/%s/resume", nil),
+	}
 }
 
 func (a *app) signingRevoke() *cobra.Command {

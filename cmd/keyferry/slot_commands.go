@@ -14,10 +14,12 @@ import (
 
 // slotList is what the daemon knows of slots.
 type slotList struct {
+	Node  string       `json:"node,omitempty"`
 	Here  []slots.View `json:"here"`
 	Slots []struct {
-		Label string                  `json:"label"`
-		Seats map[string]cluster.Seat `json:"seats"`
+		Label  string                  `json:"label"`
+		Seats  map[string]cluster.Seat `json:"seats"`
+		Vacant []cluster.Vacancy       `json:"vacant,omitempty"`
 	} `json:"slots"`
 }
 
@@ -36,6 +38,9 @@ func (a *app) slotsCommand() *cobra.Command {
 					}
 					row(s.Label, name, slots.ModeOf(seat.Mode, seat.CodeFacts), seat.State, ago(seat.Since), seat.Reason)
 				}
+				if v, vacant := (cluster.Slot{Vacant: s.Vacant}).Vacancy(list.Node); vacant && len(s.Seats) == 0 {
+					row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
+				}
 			}
 		}),
 	})
@@ -51,7 +56,9 @@ func (a *app) showSlot(v slots.View, err error) error {
 		row("Token", v.Serial+" in module "+v.Module)
 		row("Mode", slots.ModeOf(v.Mode, v.CodeFacts))
 		row("State", string(v.State)+" "+v.Reason)
-		if v.Waits {
+		if v.Custodians {
+			row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
+		} else if v.Waits {
 			row("Keys", fmt.Sprintf("none are sent to or from %s until a security officer admits this token: keyferry slots admit %s --node %s", v.Node, v.Label, v.Node))
 		}
 	})

@@ -29,7 +29,7 @@ name that all nodes share, with a token on each node.
   kept       with --serial: the token keeps the code that people know, and the node stores it
              encrypted. The slot opens automatically after a restart.
 The default is the mode on the other nodes, or generated for a new slot. An existing token keeps
-its code (manual).
+its code (manual). After a restore, the token gets the mode and module of the lost one.
 
 --sync says how keys of a new slot get to the other nodes:
   automatic  automatically (default)
@@ -75,18 +75,20 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 // codeOfNewSlot finds the mode of a new slot where none was chosen, and asks for the code that it needs.
 func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	chosen := n.Mode
+	var lost cluster.Vacancy
 	if chosen == "" {
 		list, err := get[slotList](ctx, a.client(), "/slots")
 		if err != nil {
 			return err
 		}
-		var seats map[string]cluster.Seat
+		var slot cluster.Slot
 		for _, s := range list.Slots {
 			if s.Label == n.Label {
-				seats = s.Seats
+				slot = cluster.Slot{Seats: s.Seats, Vacant: s.Vacant}
 			}
 		}
-		if n.Mode = slots.UsualMode(seats, n.Serial != ""); n.Mode == cluster.Shared {
+		lost, _ = slot.Vacancy(list.Node)
+		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == cluster.Shared {
 			return fmt.Errorf("custodians share the code of slot %q on other nodes: create it here with \"--mode manual\" and a code that you choose, then set the custodians again with \"keyferry slots custody %s …\", so that they take over this token, too", n.Label, n.Label)
 		}
 	}
@@ -98,7 +100,12 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 		}
 		n.Code = code
 	case n.Mode == cluster.Manual:
-		if chosen == "" {
+		switch {
+		case lost.Mode == cluster.Shared:
+			fmt.Fprintf(a.err, "Custodians shared the code of slot %s before the restore. Choose a temporary code, which they replace.\n", n.Label)
+		case lost.Mode == cluster.Manual:
+			fmt.Fprintf(a.err, "Slot %s was in manual mode before the restore. Choose a code for this node.\n", n.Label)
+		case chosen == "":
 			fmt.Fprintf(a.err, "People have the code of slot %s on other nodes, so it is created in manual mode. Choose a code for this node.\n", n.Label)
 		}
 		code, err := a.newSecret("Authentication code")

@@ -52,6 +52,7 @@ type Key struct {
 	Key    coverage.KeyName `json:"key"`
 	Action string           `json:"action"`        // ActionImport, ActionSkip or ActionConflict
 	Why    string           `json:"why,omitempty"` // of a conflict
+	Use    string           `json:"use"`           // what it is for: one of cluster.HeldKinds
 	// Deleted says when the key was deleted on this node, by another program or a person. It comes back if somebody chooses it.
 	Deleted string `json:"deleted,omitempty"`
 	// Destroyed says when and by whom it was destroyed on every node. It comes back only if somebody says that they know that.
@@ -262,7 +263,10 @@ func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from 
 	}
 	slices.SortFunc(names, func(a, b cluster.ActKey) int { return strings.Compare(a.Fingerprint, b.Fingerprint) })
 	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s", acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
-	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/" + h.Slot, Detail: detail, Kinds: keyforms.Kinds(rs.h.State(), h.Slot, part.content.Keys)}.Begin("")
+	var kinds []string
+	kinds, b.Uses = usesOf(h.Slot, prints, wanted)
+	rs.h.State().Spare(b)
+	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/" + h.Slot, Detail: detail, Kinds: kinds}.Begin("")
 	begin.Keys, begin.Nodes, begin.Brings = cluster.ListOf(names...), cluster.ListOf(rs.h.Name()), from.Foreign
 	err = rs.h.Acts.DoAs(ctx, actor, begin, func() error {
 		sealing, err := rs.around.Identity.Sealing()

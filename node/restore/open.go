@@ -47,8 +47,12 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 	r := pending{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: cluster.NewID(), Until: now.Add(restoreWaits), Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
 		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut}}
 	var ready []*syncpkg.Package
+	purposes := newPurposes(rs.h.State(), b.file, code)
 	for _, p := range b.packages {
 		slot := rs.compareKeys(ctx, p)
+		if err := purposes.add(slot, p); err != nil {
+			return Opened{}, err
+		}
 		if err := rs.mayRestore(actor, []string{slot.Slot}); err != nil { // who may restore to some slots opens no others
 			slot.Problem = err.Error()
 		}

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -39,6 +38,8 @@ type UploadAround struct {
 	PeerAddress string       // of the node
 	MayEnter    func() error // refuses where the node belongs to a cluster
 
+	PasskeyDomain string // of the node
+
 	// HasHSM reports whether this machine has the admin token of the node that created a backup.
 	HasHSM func(context.Context, backups.Secrets) (bool, error)
 }
@@ -58,7 +59,10 @@ type ClusterView struct {
 	Keys     int       `json:"keys"`               // that the cluster had; they are not in the backup
 	SameHSM  bool      `json:"same_hsm"`           // this machine has the HSM of the node that created it
 	Obstacle string    `json:"obstacle,omitempty"` // why it cannot be restored here
-	Approval *Approval `json:"approval,omitempty"` // who has to restore together
+	Approval *Approval `json:"approval,omitempty"` // what the policy on accounts asks for
+
+	Restorers cluster.Restorers `json:"restorers,omitzero"`        // who has to take part, under all policies
+	Clients   []string          `json:"signing_clients,omitempty"` // they come back suspended
 }
 
 // Account is a person in a backup.
@@ -167,13 +171,7 @@ func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code [
 	if err != nil {
 		return err
 	}
-	open, err := provePeople(ctx, c.State, who)
-	if err == nil {
-		if why := c.State.CheckRestorers(open); why != nil {
-			err = acts.Refuse("%v", why) // it is about what was entered, not about who may see the page
-		}
-	}
-	if err == nil {
+	if _, err = provePeople(ctx, c.State, who); err == nil {
 		err = begin(code)
 	}
 	if err != nil {
@@ -202,7 +200,7 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 	if err != nil {
 		return err
 	}
-	if err := lives(ctx, c.State, u.around.PeerAddress); err != nil {
+	if err := u.obstacle(ctx, c.State); err != nil {
 		return err
 	}
 	if err := u.keep(c); err != nil {
@@ -259,16 +257,7 @@ func unlock(from *backup.File, typed []byte) (*Contents, error) {
 	if err := from.Believe(c.Code); err != nil {
 		return c, acts.Refusing(err)
 	}
-	if err := readPart(from, backup.KindState, c.Code, func(r io.Reader) error {
-		z, err := gzip.NewReader(r)
-		if err != nil {
-			return err
-		}
-		if c.State, err = cluster.ReadBackup(z); err != nil {
-			return err
-		}
-		return z.Close()
-	}); err != nil {
+	if c.State, err = readState(from, c.Code); err != nil {
 		return c, err
 	}
 	if err := readPart(from, backup.KindNode, c.Code, func(r io.Reader) error { return json.NewDecoder(r).Decode(&c.Secrets) }); err != nil {
@@ -278,6 +267,21 @@ func unlock(from *backup.File, typed []byte) (*Contents, error) {
 		return c, acts.Refuse("the parts of the backup are not of one cluster and node: it cannot be restored")
 	}
 	return c, nil
+}
+
+// readState reads the state of the cluster in a backup.
+func readState(from *backup.File, code *backup.Code) (s *cluster.State, err error) {
+	err = readPart(from, backup.KindState, code, func(r io.Reader) error {
+		z, err := gzip.NewReader(r)
+		if err != nil {
+			return err
+		}
+		if s, err = cluster.ReadBackup(z); err != nil {
+			return err
+		}
+		return z.Close()
+	})
+	return s, err
 }
 
 // readPart reads a part to its end, where its digest is compared again.
@@ -336,9 +340,10 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 	if p, ok := c.State.Policies["account.put"]; ok {
 		v.Approval = &Approval{p.Needs, p.Role}
 	}
+	v.Restorers, v.Clients = c.State.Restorers(nil), slices.Sorted(maps.Keys(c.State.SigningClients))
 	v.SameHSM, err = u.around.HasHSM(ctx, c.Secrets)
 	if err == nil {
-		err = lives(ctx, c.State, u.around.PeerAddress)
+		err = u.obstacle(ctx, c.State)
 	}
 	if err != nil && !acts.IsRefusal(err) {
 		return v, err
@@ -348,37 +353,7 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 	return v, nil
 }
 
-// answerTime is how long a node may take to show that it is there.
-const answerTime = 5 * time.Second
-
-// lives refuses to restore a cluster that has a node which answers: there would be two.
-func lives(ctx context.Context, s *cluster.State, here string) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	var mu sync.Mutex
-	var alive []string
-	var asked sync.WaitGroup
-	for name, other := range s.Nodes {
-		if other.PeerAddress == here {
-			continue // it is this machine's by now
-		}
-		asked.Go(func() {
-			if _, err := cluster.FetchFingerprint(ctx, other.PeerAddress); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				alive = append(alive, name+" ("+other.PeerAddress+")")
-			}
-		})
-	}
-	asked.Wait()
-	if len(alive) == 0 {
-		return nil
-	}
-	slices.Sort(alive)
-	return acts.Refuse("the cluster is not lost: a node answers at the address of %s. Let this machine join that node instead. If all of them have no majority, force one of them to go on", strings.Join(alive, " and "))
-}
-
-// provePeople checks the passwords of those who restore, as of the backup.
+// provePeople checks the passwords of those who restore, as of the backup, and that they can finish the restore.
 func provePeople(ctx context.Context, s *cluster.State, restorers []Credentials) ([]string, error) {
 	open := []string{}
 	for _, p := range restorers {
@@ -396,6 +371,9 @@ func provePeople(ctx context.Context, s *cluster.State, restorers []Credentials)
 		if !slices.Contains(open, p.Name) {
 			open = append(open, p.Name)
 		}
+	}
+	if why := s.CheckRestorers(open); why != nil {
+		return nil, acts.Refuse("%v", why) // it is about what was entered, not about who may see the page
 	}
 	return open, nil
 }

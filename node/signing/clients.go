@@ -195,12 +195,28 @@ func shown(c cluster.SigningClient) cluster.SigningClient {
 
 // Revoke ends what a program may sign, on all nodes.
 func (s *Signing) Revoke(ctx context.Context, actor cluster.Actor, name string) error {
-	slot := s.h.State().SigningClients[name].Slot
-	if slot == "" {
-		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no signing client %q: it may have been revoked already", acts.Clipped(name))}
+	slot, err := s.slotOf(name)
+	if err == nil {
+		_, err = s.h.Cluster.Apply(ctx, &cluster.RevokeSigningClient{Name: name, Slot: slot}, actor)
 	}
-	_, err := s.h.Cluster.Apply(ctx, &cluster.RevokeSigningClient{Name: name, Slot: slot}, actor)
 	return err
+}
+
+// Resume lets a program sign again that a restore has suspended.
+func (s *Signing) Resume(ctx context.Context, actor cluster.Actor, name string) error {
+	slot, err := s.slotOf(name)
+	if err == nil {
+		_, err = s.h.Cluster.Apply(ctx, &cluster.ResumeSigningClient{Name: name, Slot: slot}, actor)
+	}
+	return err
+}
+
+func (s *Signing) slotOf(client string) (string, error) {
+	c, ok := s.h.State().SigningClients[client]
+	if !ok {
+		return "", &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no signing client %q: it may have been revoked already", acts.Clipped(client))}
+	}
+	return c.Slot, nil
 }
 
 // Clients lists the programs, by name.

@@ -28,14 +28,20 @@ type Guest struct {
 	Mode   string   `json:"mode"`
 	By     string   `json:"by"`     // who has created it there
 	Guards []string `json:"guards"` // nodes on which people have the code
+
+	Lost       cluster.Vacancy `json:"lost,omitzero"`        // the token whose place it is to take after a restore
+	Level      int             `json:"level,omitempty"`      // its own security level
+	Custodians bool            `json:"custodians,omitempty"` // it takes part once custodians have given it their code
 }
 
 // Guests are the nodes that wait to take part in a slot, in order.
 func Guests(s *cluster.State, label string) (list []Guest) {
-	seats := s.Slots[label].Seats
-	for _, name := range slices.Sorted(maps.Keys(seats)) {
-		if seat := seats[name]; seat.Waits {
-			list = append(list, Guest{label, name, seat.Mode, seat.By, guardedOn(s, label, name)})
+	slot := s.Slots[label]
+	for _, name := range slices.Sorted(maps.Keys(slot.Seats)) {
+		if seat := slot.Seats[name]; seat.Waits {
+			lost, _ := slot.Vacancy(name)
+			list = append(list, Guest{Slot: label, Node: name, Mode: seat.Mode, By: seat.By, Guards: guardedOn(s, label, name),
+				Lost: lost, Level: seat.Level, Custodians: awaitsCustodians(slot, name)})
 		}
 	}
 	return list

@@ -20,7 +20,7 @@ import (
 // NewSlot says which slot to create on this node.
 type NewSlot struct {
 	Label  string `json:"label"`
-	Module string `json:"module,omitempty"` // the first one when empty
+	Module string `json:"module,omitempty"` // when empty: that of the lost token after a restore, or the first one
 	Mode   string `json:"mode"`
 	Code   []byte `json:"code,omitempty"`   // manual mode
 	Serial string `json:"serial,omitempty"` // take this token, which is there already and has that code, instead of a new one
@@ -84,7 +84,7 @@ func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 	if err := s.isFree(n.Label); err != nil {
 		return err
 	}
-	mod, err := s.around.Module(n.Module)
+	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n.Label)))
 	if err != nil {
 		return acts.Refusing(err)
 	}
@@ -163,7 +163,8 @@ func (s *Slots) checkCustody(n NewSlot) error {
 	}
 	state, me := s.h.State(), s.h.Name()
 	guards := guardedOn(state, n.Label, me)
-	if n.Serial == "" && len(guards) == 0 {
+	v, _ := state.Slots[n.Label].Vacancy(me)
+	if n.Serial == "" && len(guards) == 0 && !v.Guarded() {
 		return nil
 	}
 	if state.CoveredAct("slot.set-mode") || n.Serial != "" && n.Mode == cluster.Generated && state.CoveredAct("slot.change-code") {
@@ -179,6 +180,8 @@ func (s *Slots) checkCustody(n NewSlot) error {
 	}
 	if len(guards) > 0 {
 		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("People have the code of slot %s on %s. In %s mode %s would open the slot alone after every restart. In manual mode it waits for people, too", n.Label, coverage.ListOf(guards), n.Mode, me))
+	} else if v.Guarded() {
+		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("Slot %s was in %s mode before the restore. In %s mode %s would open it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, n.Mode, me))
 	}
 	return u.Refusal()
 }

@@ -142,22 +142,25 @@ func (s *table) Nudge() {
 
 // View is what this node knows of a slot: its own token there, with the state of this moment.
 type View struct {
-	Label     string               `json:"label"`
-	Node      string               `json:"node"`
-	Module    string               `json:"module"`
-	Serial    string               `json:"serial"`
-	Mode      string               `json:"mode"`
-	State     cluster.SeatState    `json:"state"`
-	Reason    string               `json:"reason,omitempty"`
-	Since     time.Time            `json:"since"`        // of an open slot: when it was opened
-	By        string               `json:"by,omitempty"` // who opened it
-	Keys      int                  `json:"keys"`
-	Loose     int                  `json:"loose,omitempty"` // incomplete objects on the token
-	Listed    time.Time            `json:"listed,omitzero"` // when the cluster last learned which keys are there
-	Min       int                  `json:"min_code"`
-	Max       int                  `json:"max_code"`
-	Tried     time.Time            `json:"code_tried,omitzero"`  // when the token last took the stored code
-	Waits     bool                 `json:"waits,omitempty"`      // keys neither come nor leave before somebody has let the node take part: see Admit
+	Label  string            `json:"label"`
+	Node   string            `json:"node"`
+	Module string            `json:"module"`
+	Serial string            `json:"serial"`
+	Mode   string            `json:"mode"`
+	State  cluster.SeatState `json:"state"`
+	Reason string            `json:"reason,omitempty"`
+	Since  time.Time         `json:"since"`        // of an open slot: when it was opened
+	By     string            `json:"by,omitempty"` // who opened it
+	Keys   int               `json:"keys"`
+	Loose  int               `json:"loose,omitempty"` // incomplete objects on the token
+	Listed time.Time         `json:"listed,omitzero"` // when the cluster last learned which keys are there
+	Min    int               `json:"min_code"`
+	Max    int               `json:"max_code"`
+	Tried  time.Time         `json:"code_tried,omitzero"` // when the token last took the stored code
+	Waits  bool              `json:"waits,omitempty"`     // keys neither come nor leave before somebody has let the node take part: see Admit
+
+	Custodians bool `json:"waits_for_custodians,omitempty"` // it waits, and takes part once they have given it their code
+
 	Fixed     bool                 `json:"code_fixed,omitempty"` // only the tools of the HSM can change its code
 	FixedKeys bool                 `json:"keys_fixed,omitempty"` // its module cannot rename keys
 	Named     string               `json:"code_named,omitempty"` // "user" or "key": its code begins with the name of a user, or the number of a key
@@ -181,7 +184,7 @@ func (s *table) Here() []View {
 		}
 		list = append(list, View{Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module), Label: label, Node: s.h.Name(), Module: t.rec.Module, Serial: t.rec.Serial, Mode: t.rec.Mode,
 			State: t.state, Reason: t.reason, Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
-			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, Same: cluster.ListOf(s.sameHere(state.Slots[label])...), CodeFacts: t.rec.facts()})
+			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameHere(state.Slots[label])...), CodeFacts: t.rec.facts()})
 	}
 	return list
 }
@@ -392,7 +395,11 @@ func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code
 	if err := s.login(ctx, t, code, rec.By.String(), time.Time{}); err != nil {
 		return err
 	}
-	return s.tell(ctx, t)
+	if err := s.tell(ctx, t); err != nil {
+		return err
+	}
+	s.keepForCustodians(t, code)
+	return nil
 }
 
 // tell makes the seat known to the cluster, in the name of who made it, or of the node where that person

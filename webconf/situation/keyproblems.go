@@ -97,6 +97,11 @@ func (v *Situation) destructionProblems() []Problem {
 func (v *Situation) guestProblems() (list []Problem) {
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		for _, g := range slots.Guests(v.State, label) {
+			if g.Custodians {
+				list = append(list, Problem{Warn, fmt.Sprintf("Slot %s on %s waits for its custodians.", label, g.Node),
+					"It gets no keys until they have entered their passphrases, which gives the new token their shared code.", paths.Slot(label) + "/custody", "Show custodians"})
+				continue
+			}
 			list = append(list, Problem{Warn, fmt.Sprintf("%s has not been admitted to slot %s yet.", g.Node, label),
 				"The keys of this slot are guarded. They are copied there only after a security officer has admitted the node, on the slot’s page or with keyferry slots admit.", paths.Slot(label) + "#guests", "Show slot"})
 		}

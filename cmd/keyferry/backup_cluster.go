@@ -1,0 +1,80 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/keyferry/keyferry/node/restore"
+)
+
+// restoreCluster restores a lost cluster on this node, as some people. With dryRun it only shows what that takes.
+func (a *app) restoreCluster(ctx context.Context, from backupSource, people []string, yes, dryRun bool) error {
+	var v restore.ClusterView
+	if err := upload(ctx, a.client(), "/restore/file", from.file, &v); err != nil {
+		return err
+	}
+	prompts := []string{"Recovery code"}
+	for _, p := range people {
+		if !dryRun {
+			prompts = append(prompts, "Password of "+p)
+		}
+	}
+	secrets, err := a.secrets(prompts...)
+	if err != nil {
+		return err
+	}
+	code := string(secrets[0])
+	if v, err = post[restore.ClusterView](ctx, a.client(), "/restore/preview", map[string]string{"code": code}); err != nil {
+		return err
+	}
+	if dryRun {
+		err = a.print(v, func(row func(...any)) {
+			for _, line := range previewOf(v) {
+				row(line)
+			}
+		})
+	}
+	if v.Obstacle != "" {
+		return fmt.Errorf("nothing was changed: %s", v.Obstacle)
+	}
+	if dryRun {
+		return err
+	}
+	for _, line := range previewOf(v) {
+		fmt.Fprintln(a.err, printable(line))
+	}
+	if err := a.confirm(yes, "This node continues with this backup, and the old nodes are no longer members. Restore the cluster?"); err != nil {
+		return err
+	}
+	var who []restore.Credentials
+	for i, name := range people {
+		who = append(who, restore.Credentials{Name: name, Password: string(secrets[i+1])})
+	}
+	if err := a.client().do(ctx, http.MethodPost, "/restore", map[string]any{"code": code, "people": who}, nil); err != nil {
+		return err
+	}
+	fmt.Fprintln(a.out, "The cluster is restored, with this node as its only one. Log in to WebConf, enable the accounts that are still needed, and invite more nodes.")
+	return nil
+}
+
+// previewOf says what a backup brings back, and who has to take part.
+func previewOf(v restore.ClusterView) []string {
+	lines := []string{fmt.Sprintf("Cluster %s as of %s (%s), created by %s: %s, %s, %s.", v.Cluster, v.Created.Format("2006-01-02 15:04 UTC"), ago(v.Created), v.Node,
+		count(len(v.Nodes), "node"), count(len(v.Slots), "slot"), count(len(v.People), "account"))}
+	if r := v.Restorers; len(r.Needed) > 0 {
+		who := strings.Join(r.Needed, ", ")
+		if len(r.Instead) > 0 {
+			who += " (others with the same role: " + strings.Join(r.Instead, ", ") + ")"
+		}
+		lines = append(lines, "Who has to take part: "+who+". The accounts of those who do not will be disabled.")
+	}
+	for _, step := range v.Restorers.Beyond {
+		lines = append(lines, "The cluster had too few approvers for one step: "+step+". Add an approver or change the policy after the restore.")
+	}
+	if len(v.Clients) > 0 {
+		lines = append(lines, "Signing clients that will be suspended: "+strings.Join(v.Clients, ", ")+".")
+	}
+	return lines
+}

@@ -1,0 +1,61 @@
+// Package sealednode lets a sealed node show that it runs. It cannot speak to other nodes, since its TLS key is sealed too, and a
+// restore must not take it for lost.
+//
+// The exchange is one line in each direction, in the clear. The node answers only a caller that names its cluster. An answer proves
+// nothing, and can only make a restore refuse.
+package sealednode
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"time"
+)
+
+const (
+	answer   = "sealed\n"
+	patience = 2 * time.Second
+)
+
+func question(cluster string) string { return "keyferry sealed? " + cluster + "\n" }
+
+// Answer says that a node of the cluster with this ID is sealed, until ln is closed.
+func Answer(ln net.Listener, cluster string) {
+	for {
+		c, err := ln.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil { // out of file descriptors, for example
+			time.Sleep(patience)
+			continue
+		}
+		go func() {
+			defer c.Close()
+			c.SetDeadline(time.Now().Add(patience))
+			if reads(c, question(cluster)) {
+				io.WriteString(c, answer)
+			}
+		}()
+	}
+}
+
+// At reports whether a sealed node of the cluster with this ID answers at an address.
+func At(ctx context.Context, address, cluster string) bool {
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	_, err = io.WriteString(c, question(cluster))
+	return err == nil && reads(c, answer)
+}
+
+// reads reports whether the next bytes are want.
+func reads(r io.Reader, want string) bool {
+	got := make([]byte, len(want))
+	_, err := io.ReadFull(r, got)
+	return err == nil && string(got) == want
+}

@@ -1,0 +1,84 @@
+package restore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sealednode"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/people"
+)
+
+// obstacle says why a cluster cannot be restored on this node, whoever restores it.
+func (u *Upload) obstacle(ctx context.Context, s *cluster.State) error {
+	if err := lives(ctx, s, u.around.PeerAddress); err != nil {
+		return err
+	}
+	return passkeysWork(s, u.around.PasskeyDomain)
+}
+
+// answerTime is how long a node may take to show that it is there.
+const answerTime = 5 * time.Second
+
+// lives refuses to restore a cluster that has a node which answers, sealed or not: there would be two.
+func lives(ctx context.Context, s *cluster.State, here string) error {
+	asking, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	var mu sync.Mutex
+	var open, sealed []string
+	found := func(list *[]string, n cluster.Node) {
+		mu.Lock()
+		defer mu.Unlock()
+		*list = append(*list, n.Name+" ("+n.PeerAddress+")")
+		slices.Sort(*list)
+	}
+	var asked sync.WaitGroup
+	for _, other := range s.Nodes {
+		if other.PeerAddress == here {
+			continue // it is this machine's by now
+		}
+		asked.Go(func() {
+			if sealednode.At(asking, other.PeerAddress, s.Cluster.ID) {
+				found(&sealed, other)
+			}
+		})
+		asked.Go(func() {
+			if _, err := cluster.FetchFingerprint(asking, other.PeerAddress); err == nil {
+				found(&open, other)
+			}
+		})
+	}
+	asked.Wait()
+	switch {
+	case len(open) > 0:
+		return acts.Refuse("the cluster is not lost: a node answers at the address of %s. Let this machine join that node instead. If all of them have no majority, force one of them to go on", strings.Join(open, " and "))
+	case len(sealed) > 0:
+		return acts.Refuse("the cluster is not lost: a sealed node runs at the address of %s. Run \"keyferry unseal\" there, and let this machine join. If no node can be unsealed, stop their daemons, then restore", strings.Join(sealed, " and "))
+	}
+	return ctx.Err() // then nobody was asked
+}
+
+// passkeysWork refuses to restore a cluster whose approvals need passkeys on a node where those of its people cannot work. They are for
+// a domain that contains the consoles of the lost nodes.
+func passkeysWork(s *cluster.State, domain string) error {
+	for _, act := range slices.Sorted(maps.Keys(s.Policies)) {
+		if !s.Policies[act].Signed {
+			continue
+		}
+		var consoles []string
+		for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
+			console := s.Nodes[name].WebURL
+			if domain != "" && people.CheckPasskeyDomain(domain, console) == nil {
+				return nil
+			}
+			consoles = append(consoles, console)
+		}
+		return acts.Refuse("the policy on %s needs approvals with passkeys, and those of the cluster would not work here: set passkey_domain in the configuration of this node as it was on the lost nodes (%s), and restart it", act, strings.Join(consoles, ", "))
+	}
+	return nil
+}

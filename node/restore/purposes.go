@@ -1,0 +1,66 @@
+package restore
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/syncpkg"
+)
+
+// No attribute says what a key is for, and the cluster forgets it with the last token that had the key. The state in a backup knows.
+
+// purposes finds out what the keys in a backup are for.
+type purposes struct {
+	now  *cluster.State
+	then func() (*cluster.State, error) // read only where it is needed
+}
+
+func newPurposes(now *cluster.State, from *backup.File, code *backup.Code) purposes {
+	return purposes{now, sync.OnceValues(func() (*cluster.State, error) {
+		if !slices.ContainsFunc(from.Manifest.Parts, func(p backup.Part) bool { return p.Kind == backup.KindState }) {
+			return new(cluster.State), nil // the format allows a backup of keys alone
+		}
+		return readState(from, code)
+	})}
+}
+
+// add says what the keys of a slot are for: by their certificates, as the cluster knows, or as it knew when the backup was created.
+func (p purposes) add(slot Slot, pkg *syncpkg.Package) error {
+	kinds := map[string]string{}
+	for _, k := range pkg.Content.Keys {
+		kinds[k.Fingerprint()] = keyforms.Kinds(p.now, slot.Slot, []syncpkg.Key{k})[0]
+	}
+	for i, k := range slot.Keys {
+		kind := kinds[k.Key.Fingerprint]
+		if kind == cluster.UseOther && k.Action != keysync.ActionSkip {
+			then, err := p.then()
+			if err != nil {
+				return err
+			}
+			if was := then.KeyKind(slot.Slot, k.Key.Fingerprint); was != cluster.UseEscrow { // only this cluster says which keys open its escrow
+				kind = was
+			}
+		}
+		slot.Keys[i].Use = kind
+	}
+	return nil
+}
+
+// usesOf returns the kinds of the chosen keys of a slot, and the purposes for the record of their package.
+func usesOf(slot string, prints []string, wanted map[slotKey]Key) (kinds []string, uses map[string]string) {
+	uses, found := map[string]string{}, map[string]bool{}
+	for _, fp := range prints {
+		use := wanted[slotKey{slot, fp}].Use
+		if found[use] = true; use == cluster.UseCA || use == cluster.UseOCSP {
+			uses[fp] = use
+		}
+	}
+	if len(uses) == 0 {
+		uses = nil
+	}
+	return slices.DeleteFunc(cluster.HeldKinds(), func(kind string) bool { return !found[kind] }), uses
+}
