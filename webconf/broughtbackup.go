@@ -103,12 +103,15 @@ const listTime = 3 * time.Second
 
 // storedBackups lists the newest backups that this node can read, for a choice on a page. They are followed by the destinations that
 // cannot be listed, which have no File.
-func (c *call) storedBackups() []backups.Stored {
+func (c *call) storedBackups() []backups.Stored { return c.offeredBackups(backups.Newest) }
+
+// offeredBackups is storedBackups with another choice than the newest.
+func (c *call) offeredBackups(best func(list []backups.Stored, most int) []backups.Stored) []backups.Stored {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), listTime)
 	defer cancel()
 	list, _ := c.m.Backups.List(ctx) // the list has the errors
-	newest := backups.Newest(list, mostStored)
-	return append(newest, slices.DeleteFunc(list, func(s backups.Stored) bool { return s.File != "" })...)
+	offered := best(list, mostStored)
+	return append(offered, slices.DeleteFunc(list, func(s backups.Stored) bool { return s.File != "" })...)
 }
 
 // mostStored is how many backups a page offers.

@@ -7,7 +7,6 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/checklist"
-	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -38,9 +37,8 @@ func (c *call) landing(next string) string {
 
 type checklistView struct {
 	checklist.List
-	Cards  []itemCard
-	Owner  string // fingerprint of the owner certificate
-	Stored string // names the uploaded file in a form
+	Cards []itemCard
+	Owner string // fingerprint of the owner certificate
 }
 
 type itemCard struct {
@@ -59,7 +57,7 @@ type taskRow struct {
 const mostTasks = 100
 
 func newChecklistView(v *situation.Situation, l checklist.List, owner string) checklistView {
-	view := checklistView{List: l, Owner: owner, Stored: restore.Uploaded}
+	view := checklistView{List: l, Owner: owner}
 	for _, item := range l.Items {
 		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-mostTasks)}
 		for _, t := range item.Left[:len(item.Left)-card.More] {

@@ -1,8 +1,13 @@
 package webconf
 
 import (
+	"strings"
+	"testing"
+	"time"
+
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
@@ -24,5 +29,30 @@ func checklistPages(v *situation.Situation, text string) (list []page) {
 		l.Uploaded = true
 		list = append(list, checklistPageOf(newChecklistView(v, l, "AB:CD"), nil), checklistPageOf(newChecklistView(v, l, "AB:CD"), failed(cluster.ItemKeys, text)))
 	}
-	return list
+	return append(list, page{Name: "restorekeys", Title: "Restore keys", Nav: "/backups", Form: failed("uploaded", text), Data: openedView{Uploaded: &after}})
+}
+
+func TestBestBackupsForKeys(t *testing.T) {
+	t.Parallel()
+	restored := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
+	at := func(file string, hours int) backups.Stored {
+		return backups.Stored{Target: "nas", File: file, Created: restored.Add(time.Duration(hours) * time.Hour)}
+	}
+	empty := at("empty", 2)
+	empty.NoKeys = true
+	list := []backups.Stored{at("root", -48), at("last", -1), at("after", 1), empty}
+	s := &cluster.State{Backup: cluster.Backup{After: &cluster.Restored{Time: restored, Nodes: []string{"node1"},
+		Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{"fp": {Stored: "nas/root"}}}}}}}
+	for _, c := range []struct {
+		state *cluster.State
+		want  string
+	}{{s, "root last after"}, {new(cluster.State), "after last root"}} {
+		var files []string
+		for _, b := range bestForKeys(c.state, list, 3) {
+			files = append(files, b.File)
+		}
+		if got := strings.Join(files, " "); got != c.want {
+			t.Errorf("offered are %s, want %s", got, c.want)
+		}
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"mime/multipart"
 	"net/http"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -24,6 +25,7 @@ type openedView struct {
 	Begun     bool            // some keys were chosen before
 	Approved  map[string]bool // by the ID of a request
 	Stored    []backups.Stored
+	Uploaded  *cluster.Restored // where this node has the file of that restore
 }
 
 func newOpenedView(r restore.Opened) openedView {
@@ -46,7 +48,12 @@ func restoreKeysPage(c *call) error { return chooseBackup(c, nil) }
 
 // chooseBackup is the page before a backup is open.
 func chooseBackup(c *call, f *form) error {
-	return showRestoreKeys(c, openedView{Stored: c.storedBackups()}, f)
+	best := func(list []backups.Stored, most int) []backups.Stored { return bestForKeys(c.m.State(), list, most) }
+	v := openedView{Stored: c.offeredBackups(best)}
+	if c.m.Restores.HasUploaded() {
+		v.Uploaded = c.m.State().Backup.After
+	}
+	return showRestoreKeys(c, v, f)
 }
 
 func showRestoreKeys(c *call, v openedView, f *form) error {
@@ -64,6 +71,9 @@ func openBackupKeys(c *call) error {
 	field := "file"
 	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
 		field = "code"
+	}
+	if c.QueryParam("form") == restore.Uploaded && c.m.Restores.HasUploaded() { // that form has no other field
+		f.Name, field = restore.Uploaded, "code"
 	}
 	if err := f.blame(field, err); err != nil {
 		return err

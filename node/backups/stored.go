@@ -23,6 +23,8 @@ type Stored struct {
 	Node    string    `json:"node,omitempty"`
 	Created time.Time `json:"created,omitzero"`
 	Error   string    `json:"error,omitempty"` // why it cannot be read
+
+	NoKeys bool `json:"no_keys,omitempty"` // its manifest was read, and lists no keys
 }
 
 // listMost is how long a disk may take to list what is there.
@@ -68,6 +70,9 @@ func Unlisted(list []Stored) error {
 // stored is what is known of a file. Of those that are not on a disk here, only the name is.
 func (b *Backups) stored(place string, f File) Stored {
 	s := Stored{Target: place, File: f.Name, Size: f.Size, Cluster: f.Manifest.Cluster.Name, Node: f.Manifest.Node, Created: f.Manifest.Created}
+	if _, err := f.Manifest.Part(backup.KindKeys); err != nil && f.Manifest.ID != "" {
+		s.NoKeys = true
+	}
 	if f.Err != nil {
 		s.Error = f.Err.Error()
 	}
