@@ -17,6 +17,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/checklist"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -67,7 +68,7 @@ func loseCluster(t *testing.T) ruin {
 	}
 	r.code = shownCode.FindString(b.post("/backups/code").body)
 	b.follow(b.post("/backups/code/confirm", "code", r.code)).wants(t, http.StatusOK, "The recovery code is correct")
-	eventually(t, "the root key is in a backup", func() bool { runs := a.State().Backup.Runs["node1"]; return len(runs) > 0 && !runs[0].Good.IsZero() })
+	eventually(t, "the root key is in a backup", func() bool { return backedup.OfSlot(a.State(), "Root")[0].Restorable() })
 	if err := a.Slots.Deactivate(t.Context(), root, "Root"); err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +171,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.fill("login-name", testAccount, "login-password", testPassword)
 	v.press("main", "Log in")
 	v.sees("main", "Finish the restore", "7 of 8 open")
-	v.sees(item("keys"), "web (slot TLS): It is in the uploaded backup", "ca-2026 (slot Root): It is not in the uploaded backup")
+	v.sees(item("keys"), "web (slot TLS): It is in the uploaded backup", "ca-2026 (slot Root): It is not in the uploaded backup. Open keyferry-ca-prod-node1-")
 	v.inspect("checklist")
 	v.press("main", "Show status")
 	v.sees("main", "Needs attention now", "The restore is not finished")

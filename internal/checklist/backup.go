@@ -1,28 +1,52 @@
 package checklist
 
 import (
-	"maps"
-	"slices"
+	"cmp"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
-// backup waits for the keys: a backup that is created before they are back is not the one that finishes a restore.
+// backup waits for the keys: coverage is about the keys that the cluster has, so it is complete while all are missing.
 func (f facts) backup() (tasks []Task, summary string) {
 	slots, _ := f.slots()
 	if keys, _ := f.keys(); len(keys) > 0 || len(slots) > 0 && !f.dismissed(cluster.ItemSlots) {
 		return []Task{{Name: "Slots and keys", Need: Wait, Text: "Finish these items first. A backup has only the keys that are on the tokens."}}, "No backup has the restored keys yet."
 	}
-	last := f.after.Time
-	for slot := range f.s.Keys {
-		if reported := f.s.LastReport(slot, nil); reported.After(last) {
-			last = reported
+	c := backedup.Of(f.s)
+	if c.Complete() {
+		return nil, ""
+	}
+	if c.Guards != backedup.Good && c.Guards != backedup.Local {
+		tasks = append(tasks, Task{Name: "Accounts and settings", Need: BackUp, Text: "No stored backup has them as they are now."})
+	}
+	for _, node := range c.Codes {
+		tasks = append(tasks, Task{Name: node, Need: BackUp, Text: "No stored backup has the current codes of this node."})
+	}
+	for _, k := range c.With(backedup.Missing, backedup.Outdated) {
+		t := Task{Name: cmp.Or(k.Label, acts.Short(k.Fingerprint)), Slot: k.Slot, Fingerprint: k.Fingerprint, Need: BackUp, Text: "No stored backup has this key as it is now."}
+		switch k.Cause {
+		case backedup.Closed:
+			t.Need, t.Text = OpenSlot, "Its slot was closed before a backup was created. Activate it until there is one."
+		case backedup.Stays, backedup.NoECDH:
+			t.Text = "Its HSM does not give it to a backup. Back it up with the tools of the HSM, and dismiss this item."
+		}
+		tasks = append(tasks, t)
+	}
+	return tasks, "The restored cluster is not completely in a backup yet."
+}
+
+// Locate adds to the keys in the uploaded backup those that the lost cluster had in other backups.
+func Locate(lost *cluster.State, uploaded []cluster.FoundKey) []cluster.FoundKey {
+	has := map[[2]string]bool{}
+	for _, k := range uploaded {
+		has[[2]string{k.Slot, k.Fingerprint}] = true
+	}
+	for _, k := range backedup.OfKeys(lost) {
+		if k.Backup.File != "" && !has[[2]string{k.Slot, k.Fingerprint}] {
+			uploaded = append(uploaded, cluster.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Stored: k.Backup.Target + "/" + k.Backup.File})
 		}
 	}
-	for runs := range maps.Values(f.s.Backup.Runs) {
-		if slices.ContainsFunc(runs, func(r cluster.BackupRun) bool { return r.Good.After(last) }) {
-			return nil, ""
-		}
-	}
-	return []Task{{Name: "Keys and settings", Need: BackUp, Text: "No stored backup has them as they are now."}}, "The restored cluster is not in a backup yet."
+	return uploaded
 }

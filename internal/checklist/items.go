@@ -149,7 +149,7 @@ func (f facts) owner() (tasks []Task, summary string) {
 	}
 	add := func(name, text string) { tasks = append(tasks, Task{Name: name, Need: Distribute, Text: text}) }
 	if clients := slices.Sorted(maps.Keys(f.s.SigningClients)); len(clients) > 0 {
-		add("Signing clients", fmt.Sprintf("They verify the nodes with it: %s.", some(clients)))
+		add(fmt.Sprintf("Signing clients (%s)", some(clients)), "They verify the nodes with it.")
 	}
 	add("Browsers and monitoring", "They verify WebConf and the metrics with it.")
 	add("Auditors and backup operators", "They verify new audit logs, backups, packages and receipts with it. Older files still need the old certificate.")

@@ -126,6 +126,9 @@ func (rs *Restores) advance(ctx context.Context, open pending, part part, wanted
 type heldUp []error
 
 func notRestored(slot string, why error) error {
+	if errors.Is(why, cluster.NeedsApproval) {
+		return fmt.Errorf("keys of slot %q are waiting: %w", slot, why)
+	}
 	return fmt.Errorf("keys of slot %q were not restored: %w", slot, why)
 }
 

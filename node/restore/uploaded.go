@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/checklist"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/store"
@@ -68,7 +69,7 @@ func (rs *Restores) OpenUploaded() (f *os.File, size int64, err error) {
 	return f, info.Size(), nil
 }
 
-// keep keeps the file of a backup that is about to be restored, and notes which keys it has.
+// keep keeps the file of a backup that is about to be restored, and notes which backups have the keys.
 func (u *Upload) keep(c *Contents) error {
 	// Keys that cannot be read do not stop the restore of the cluster. The checklist then asks for another backup.
 	b, _ := keysOf(c.From, c.Code, nil)
@@ -77,5 +78,6 @@ func (u *Upload) keep(c *Contents) error {
 			c.Keys = append(c.Keys, cluster.FoundKey{Slot: p.Head.Header.Slot, Fingerprint: k.Fingerprint(), Label: hsm.Shown(keyforms.Label(k)), Uploaded: true})
 		}
 	}
+	c.Keys = checklist.Locate(c.State, c.Keys)
 	return keepUploaded(u.around.Dir, u.file)
 }
