@@ -156,7 +156,7 @@ func TestEscrow(t *testing.T) {
 		t.Errorf("one approval lets two recoveries begin, or none: %v, %v", err, other)
 	}
 	if err == nil {
-		if done, err := finish(t, a, job, nil); err != nil || done.Report.Imported != 1 {
+		if done, err := finish(t, a, job, nil); err != nil || done.Report.Imported != 1 || done.Work() != "recover" {
 			t.Fatalf("recovered: %+v, %v", done, err)
 		}
 	}

@@ -229,6 +229,10 @@ func TestRestoreWithHSM(t *testing.T) {
 		return err == nil && v.State == cluster.Active
 	})
 	signWith(t, m, "payments", key)
+	nodetest.Eventually(t, "the checklist has seen the key on its token", func() bool {
+		l, err := m.Restores.Checklist()
+		return err == nil && l.Item(cluster.ItemSlots).State == "done" && l.Item(cluster.ItemKeys).State == "done" && l.Item(cluster.ItemOwner).State == "done"
+	})
 	if left, _ := filepath.Glob(cfg.Dir + "/*.restored"); len(left) > 0 {
 		t.Errorf("left are %v", left)
 	}

@@ -58,7 +58,9 @@ func loseCluster(t *testing.T) ruin {
 		t.Fatal(err)
 	}
 	b.post("/slots/TLS/new-key", "label", "web", "type", "ec-p256").wants(t, http.StatusSeeOther)
-	a.sees(t, 2)
+	nodes[1].slot(t, "Lab", cluster.Manual)
+	generate(t, nodes[1].application(t, "Lab"), ecKey("trial"))
+	a.sees(t, 3)
 	b.post("/signing-clients", "name", "build", "slot", "TLS", "uses", "other", "days", "30", "per_minute", "60").wants(t, http.StatusOK, "build")
 	a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.SecurityOfficer})
 	a.colleague(t, "walter", cluster.RoleGrant{Role: cluster.SecurityOfficer})
@@ -193,7 +195,8 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 		t.Errorf("the root slot is in %s mode", mode)
 	}
 
-	v.open(paths.Checklist)
+	v.until(a, "slots", func(i checklist.Item) bool { return len(i.Left) == 1 })
+	v.dismissLab()
 	v.fill("uploaded-code", r.code)
 	v.press(item("keys"), "Open uploaded backup")
 	v.sees("main", "Not in this backup", "1 key of slot Root")
@@ -206,7 +209,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.press("main", "Open backup and preview")
 	v.sees("main", "ca-2026")
 	v.restoreApproved(approvers)
-	v.until(a, "keys", isDone)
+	v.until(a, "keys", isClosed)
 
 	v.finishChecklist(a)
 	v.inspect("checklist-finished")
@@ -257,7 +260,6 @@ func (v visit) restoreApproved(approvers []*browser) {
 	v.t.Helper()
 	v.press("main", "Restore selected keys")
 	v.sees("main", "Needs approval")
-	v.inspect("restore-keys-waiting")
 	request := evaluate[string](v.chromium, `document.querySelector('td a[href^="/approvals/"]').pathname`)
 	for _, b := range approvers {
 		b.approves(request).wants(v.t, http.StatusSeeOther)
@@ -267,7 +269,23 @@ func (v visit) restoreApproved(approvers []*browser) {
 	v.press("main", "Restore selected keys")
 }
 
-func isDone(i checklist.Item) bool { return i.State == checklist.Done }
+// dismissLab gives up a slot and a key that only the other node had.
+func (v visit) dismissLab() {
+	v.t.Helper()
+	v.fill("slots-reason", "the lab is closed")
+	v.press(item("slots"), "Dismiss")
+	v.sees(item("slots"), "Dismissed by alice", "the lab is closed")
+	v.sees(item("keys"), "trial (slot Lab): It is not in the uploaded backup")
+	v.fill("keys-reason", "it was a trial")
+	v.press(item("keys"), "Dismiss selected keys")
+	v.sees("main", "Select the keys to dismiss.")
+	v.inspect("checklist-dismiss")
+	v.do(chromedp.Click(chromedp.CSS(`input[value$=" Lab"]`)))
+	v.press(item("keys"), "Dismiss selected keys")
+	v.sees(item("keys"), "2 keys are not restored", "1 key of slot Lab dismissed by alice")
+}
+
+func isClosed(i checklist.Item) bool { return i.State != checklist.Open }
 
 // until opens the checklist when an item has come so far.
 func (v visit) until(a *appliance, name string, reached func(checklist.Item) bool) {
@@ -298,7 +316,7 @@ func (v visit) finishChecklist(a *appliance) {
 	if _, err := second.Join(t.Context(), invitation.Address, invitation.Fingerprint, invitation.Code); err != nil {
 		t.Fatal(err)
 	}
-	v.until(a, "nodes", isDone)
+	v.until(a, "nodes", isClosed)
 
 	link := evaluate[string](v.chromium, `document.querySelector('main a[download]').pathname`)
 	if block, _ := pem.Decode([]byte(a.loggedIn(t).get(link).body)); block == nil || !slices.Equal(block.Bytes, a.State().Cluster.Owner) {
