@@ -1,6 +1,18 @@
 package webconf
 
 import (
+	"bytes"
+	"compress/gzip"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -10,4 +22,62 @@ func destinationPages(text string) []page {
 		trialsPage([]backups.Trial{{Target: "s3", Address: text, Steps: steps, Left: text}, {Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]}}),
 		drillPageOf(drillView{Stored: []backups.Stored{{Target: "s3", Error: text}}}, nil),
 	}
+}
+
+// TestDestinationsByPages: a destination that fails is named with its cause on each page, and hides no other. A backup that was
+// compressed opens.
+func TestDestinationsByPages(t *testing.T) {
+	t.Parallel()
+	nas := t.TempDir()
+	gone := filepath.Join(t.TempDir(), "gone")
+	a := newCluster(t, 1, func(c *node.Config) {
+		c.Backups = []backups.Target{{Name: "usb", Directory: gone}, {Name: "nas", Directory: nas}}
+	})[0]
+	a.administrator(t)
+	a.slot(t, "CA", cluster.Manual)
+	if _, err := a.application(t, "CA").Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "root-ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the node knows its key", func() bool {
+		return a.Keys.Look(t.Context(), "CA") == nil && len(a.State().Keys["CA"]["node1"].Keys) == 1
+	})
+	b := a.loggedIn(t)
+	b.post("/backups/test", "target", "nas").wants(t, http.StatusOK, "Works", nas)
+	b.post("/backups/test", "target", "usb").wants(t, http.StatusOK, "Does not work", "mount the disk", "not tried")
+	b.post("/backups/test", "target", "other").wants(t, http.StatusConflict, "it has usb, nas")
+	b.get("/audit").wants(t, http.StatusOK, "Destination for backups tested")
+
+	shown, err := a.Backups.NewCode(root, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	code := string(shown)
+	if err := a.Backups.ConfirmCode(t.Context(), root, shown); err != nil {
+		t.Fatal(err)
+	}
+	var stored []string
+	eventually(t, "the first backup", func() bool {
+		stored, err = filepath.Glob(filepath.Join(nas, "*.tar"))
+		return err == nil && len(stored) > 0
+	})
+	eventually(t, "each destination has a button", func() bool { return strings.Count(b.get("/backups").body, `action="/backups/test"`) == 2 })
+	b.post("/backups").wants(t, http.StatusConflict, "not stored in usb", "mount the disk")
+	for _, path := range []string{"/backups/drills", "/backups/keys"} {
+		page := b.get(path)
+		page.wants(t, http.StatusOK, "The backups in usb cannot be listed", "mount the disk", "UTC (nas)")
+		if strings.Contains(page.body, `value="usb/`) {
+			t.Errorf("%s offers the destination that fails", path)
+		}
+	}
+
+	file, err := os.ReadFile(stored[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	var compressed bytes.Buffer
+	z := gzip.NewWriter(&compressed)
+	z.Write(file)
+	z.Close()
+	b.follow(b.sendBackup(compressed.Bytes(), code)).wants(t, http.StatusOK, "Nothing has been restored yet")
+	b.sendForm("/backups/keys", file, slices.Repeat([]string{"slot", "CA"}, mostBackupFields)...).wants(t, http.StatusUnprocessableEntity, "more than 1000 fields")
 }

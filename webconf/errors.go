@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/node/signing"
@@ -88,6 +89,9 @@ func judge(err error) verdict {
 	}
 	if s, ok := errors.AsType[*signing.Error](err); ok {
 		return verdict{s.Status, s.Code, text, s.Retry}
+	}
+	if _, ok := errors.AsType[backups.DestinationError](err); ok {
+		return verdict{http.StatusConflict, "destination", text, 0}
 	}
 	if w, ok := errors.AsType[*people.WaitError](err); ok {
 		return verdict{http.StatusTooManyRequests, "throttled", text, time.Until(w.Until)}

@@ -77,7 +77,7 @@ func statesToSee(t *testing.T) (names []string, pages [][]byte, policies []strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	templates := []string{"account", "application", "backups", "cards", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destroy", "destroyed", "gone", "key", "keys-replace", "login", "newkey", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "signing", "slot", "slotsync", "start", "sync", "thefts", "waiting"}
+	templates := []string{"account", "application", "backups", "cards", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destination", "destroy", "destroyed", "gone", "key", "keys-replace", "login", "newkey", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "signing", "slot", "slotsync", "start", "sync", "thefts", "waiting"}
 	for _, p := range everyPage() {
 		if p.state != "degraded" || !slices.Contains(templates, p.Name) {
 			continue

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/node/backups"
@@ -36,6 +39,56 @@ func storedTable(files []backups.Stored, row func(...any)) {
 			row(f.Target, f.File, f.Cluster, f.Node, f.Created.UTC().Format(time.RFC3339), size(f.Size))
 		}
 	}
+}
+
+// drillSource is the backup that was named, or the newest one. Without a destination, it warns of those that cannot be listed.
+func (a *app) drillSource(ctx context.Context, cl *client, args []string, destination string) (backupSource, error) {
+	if len(args) == 1 {
+		return backupAt(args[0], destination)
+	}
+	files, err := get[[]backups.Stored](ctx, cl, "/backups/files")
+	if err != nil {
+		return backupSource{}, err
+	}
+	v, err := get[backups.View](ctx, cl, "/backups")
+	if err != nil {
+		return backupSource{}, err
+	}
+	files = slices.DeleteFunc(files, func(f backups.Stored) bool { return destination != "" && f.Target != destination })
+	unlisted := backups.Unlisted(files)
+	files = backups.Newest(files, len(files))
+	switch {
+	case len(files) == 0 && unlisted != nil:
+		return backupSource{}, unlisted
+	case len(files) == 0 && destination != "":
+		return backupSource{}, fmt.Errorf("this node has stored no backup in a destination named %q: \"keyferry backup list\" shows the stored backups", destination)
+	case len(files) == 0:
+		return backupSource{}, errors.New("this node has stored no backup: create one with \"keyferry backup now\", or name a file")
+	case unlisted != nil:
+		fmt.Fprintf(a.err, "Warning: %s\n", printable(unlisted.Error()))
+	}
+	chosen := files[max(0, slices.IndexFunc(files, v.IsLast))] // the last one that was created, whatever a clock said before
+	fmt.Fprintf(a.err, "Backup %s in %s\n", printable(chosen.File), chosen.Target)
+	source := backupSource{stored: chosen.Path()}
+	for _, f := range files {
+		if f.File == chosen.File && f.Target != chosen.Target {
+			source.copies = append(source.copies, f.Path())
+		}
+	}
+	return source, nil
+}
+
+// withReadable calls use with a backup and then, as long as its destination fails, with each of its copies.
+func (a *app) withReadable(s backupSource, use func(backupSource) error) error {
+	err := use(s)
+	for _, other := range s.copies {
+		if e, ok := errors.AsType[*apiError](err); !ok || e.Code != "destination" {
+			break
+		}
+		fmt.Fprintf(a.err, "Warning: %s\nUsing %s instead.\n", printable(err.Error()), printable(other))
+		err = use(backupSource{stored: other})
+	}
+	return err
 }
 
 func (a *app) backupTest() *cobra.Command {

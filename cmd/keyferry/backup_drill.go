@@ -10,11 +10,9 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
 )
@@ -22,13 +20,17 @@ import (
 // A backupSource is where a backup is: a file on this machine, or one that the node stores.
 type backupSource struct {
 	file   *os.File
-	stored string // place and name
+	stored string   // destination and name
+	copies []string // of that backup in other destinations
 }
 
 // backupAt finds a backup: a file here or, with a place, one that the node stores there.
 func backupAt(name, place string) (backupSource, error) {
 	if place != "" {
 		return backupSource{stored: place + "/" + name}, nil
+	}
+	if info, err := os.Stat(name); err == nil && info.IsDir() {
+		return backupSource{}, fmt.Errorf("%s is a folder: pack it with \"tar -cf backup.tar FOLDER\", and use that file", name)
 	}
 	f, err := os.Open(name)
 	return backupSource{file: f}, err
@@ -108,7 +110,9 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 				acts.Job
 				Waits *openedBackup `json:"waits"` // for smart cards
 			}
-			if err := sendBackup(c.Context(), cl, "/backups/drills", source, code[0], slots, &begun); err != nil {
+			if err := a.withReadable(source, func(s backupSource) error {
+				return sendBackup(c.Context(), cl, "/backups/drills", s, code[0], slots, &begun)
+			}); err != nil {
 				return err
 			}
 			if w := begun.Waits; w != nil {
@@ -123,36 +127,12 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 			return a.drilled(c.Context(), cl, begun.Job, result)
 		},
 	}
-	c.Flags().StringVar(&place, "from", "", "use a backup that this node stores in the `place` with this name; \"keyferry backup list\" shows them")
+	c.Flags().StringVar(&place, "from", "", "use a backup that this node stores in the `destination` with this name; \"keyferry backup list\" shows them")
 	c.Flags().StringArrayVar(&slots, "slot", nil, "only keys of the slot with this `label`; can be repeated")
 	c.Flags().BoolVar(&here, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	cards.library(c)
 	c.Flags().StringVar(&result, "result", "", "write the signed result to this `file`")
 	return a.dataFlag(c)
-}
-
-// drillSource is the backup that was named, or the newest one.
-func (a *app) drillSource(ctx context.Context, cl *client, args []string, place string) (backupSource, error) {
-	if len(args) == 1 {
-		return backupAt(args[0], place)
-	}
-	files, err := get[[]backups.Stored](ctx, cl, "/backups/files")
-	if err != nil {
-		return backupSource{}, err
-	}
-	v, err := get[backups.View](ctx, cl, "/backups")
-	if err != nil {
-		return backupSource{}, err
-	}
-	files = backups.Newest(files, len(files))
-	last := slices.DeleteFunc(slices.Clone(files), func(f backups.Stored) bool { return !v.IsLast(f) }) // whatever a clock said before
-	for _, f := range append(last, files...) {
-		if place == "" || f.Target == place {
-			fmt.Fprintf(a.err, "Backup %s in %s\n", printable(f.File), f.Target)
-			return backupSource{stored: f.Path()}, nil
-		}
-	}
-	return backupSource{}, errors.New("this node has stored no backup: create one with \"keyferry backup now\", or name a file")
 }
 
 // drilled waits for the end of a drill and shows its result. The job fails where a key cannot be restored: then there is one, too.

@@ -33,7 +33,7 @@ func (q *keysFromBackup) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&q.deleted, "deleted", false, "also restore keys that were deleted on this node")
 	c.Flags().BoolVar(&q.destroyed, "destroyed", false, "also restore keys that were destroyed on every node")
 	c.Flags().BoolVar(&q.other, "other-cluster", false, "accept keys from a backup of another cluster")
-	c.Flags().StringVar(&q.from, "from", "", "restore keys from a backup that this node stores in the `place` with this name; \"keyferry backup list\" shows them")
+	c.Flags().StringVar(&q.from, "from", "", "restore keys from a backup that this node stores in the `destination` with this name; \"keyferry backup list\" shows them")
 	c.Flags().BoolVar(&q.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	c.Flags().BoolVar(&q.uploaded, "uploaded", false, "restore keys from the backup from which this node has restored the cluster, instead of FILE")
 	q.cards.library(c)

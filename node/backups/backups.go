@@ -2,7 +2,6 @@
 package backups
 
 import (
-	"cmp"
 	"context"
 	"crypto"
 	"errors"
@@ -129,7 +128,7 @@ func (b *Backups) active() []*target {
 	return slices.DeleteFunc(slices.Clone(b.targets), func(t *target) bool { return t.retired })
 }
 
-// Run creates a backup and stores it at each target. The error is of the first that failed; Runs has them all.
+// Run creates a backup and stores it at each target. The error names each that failed.
 func (b *Backups) Run(ctx context.Context, actor cluster.Actor) (backup.Manifest, error) {
 	return b.run(ctx, actor, b.active(), false, func(*target) {})
 }
@@ -171,14 +170,12 @@ func (b *Backups) store(ctx context.Context, made made, targets []*target, done 
 	for i, t := range targets {
 		all.Go(func() {
 			defer done(t)
-			if err := b.storeAt(ctx, t, made); err != nil {
-				errs[i] = fmt.Errorf("the backup was not stored in %s: %w", t.Name, err)
-			}
+			errs[i] = b.storeAt(ctx, t, made)
 			b.report(ctx)
 		})
 	}
 	all.Wait()
-	return cmp.Or(errs...)
+	return notStored(targets, errs)
 }
 
 // storeAt stores a backup at a target, records it, and deletes the backups there that it has made unnecessary.

@@ -20,6 +20,31 @@ import (
 
 // This file turns what goes wrong at a destination into a cause and a way out.
 
+// A DestinationError says which destinations have failed, and why. Its text is for the person who asked.
+type DestinationError struct{ error }
+
+func (e DestinationError) Unwrap() error { return e.error }
+
+// notStored combines the results of storing a backup at each of the targets. It returns nil if all have it.
+func notStored(targets []*target, errs []error) error {
+	var stored, failed []string
+	for i, t := range targets {
+		if errs[i] == nil {
+			stored = append(stored, t.Name)
+		} else {
+			failed = append(failed, fmt.Sprintf("not stored in %s: %s", t.Name, acts.Line(errs[i].Error())))
+		}
+	}
+	if failed == nil {
+		return nil
+	}
+	text := "the backup was "
+	if stored != nil {
+		text += "stored in " + strings.Join(stored, ", ") + ", but "
+	}
+	return DestinationError{explained{text + strings.Join(failed, "; and it was "), errors.Join(errs...)}}
+}
+
 // An explained error has a text for people, and keeps its cause for errors.Is.
 type explained struct {
 	text  string

@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 )
 
-// A Directory is a place for backups, which may be on another machine: it needs nothing but what every file system can do. The
+// A Directory is a destination for backups, which may be on another machine: it needs nothing but what every file system can do. The
 // administrator creates it: where it is missing, a disk may not be mounted.
 type Directory struct {
 	Name string // for people

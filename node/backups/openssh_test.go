@@ -57,12 +57,14 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 	if denied != "" {
 		denied = " -P " + denied
 	}
+	// The subsystem is a program of its own: in internal-sftp, nss_wrapper would rewind a descriptor that has become a directory's.
+	env := []string{"LD_PRELOAD=" + wrapper[0], "NSS_WRAPPER_PASSWD=" + home + "/passwd", "NSS_WRAPPER_GROUP=" + home + "/group"}
 	dir := filepath.Join(home, "backups")
 	check(t, os.Mkdir(dir, 0o700))
 	for name, text := range map[string]string{
 		"host": hostFile, "authorized": string(ssh.MarshalAuthorizedKey(client.PublicKey())),
 		"config": fmt.Sprintf("HostKey %s/host\nAuthorizedKeysFile %[1]s/authorized\nStrictModes no\nUsePAM no\nAuthenticationMethods publickey\nDisableForwarding yes\n"+
-			"Subsystem sftp internal-sftp\nForceCommand internal-sftp%s\n", home, denied),
+			"Subsystem sftp %s /usr/lib/openssh/sftp-server%s\n", home, strings.Join(env, " "), denied),
 		"passwd": fmt.Sprintf("keeper:*:%d:%d::%s:/bin/sh\n", uid, gid, home), "group": fmt.Sprintf("keeper:x:%d:\n", gid),
 	} {
 		check(t, os.WriteFile(filepath.Join(home, name), []byte(text), 0o600))
@@ -89,7 +91,7 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 			var log bytes.Buffer
 			cmd := exec.CommandContext(t.Context(), sshd, "-i", "-e", "-f", filepath.Join(home, "config"))
 			cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr, cmd.WaitDelay = socket, socket, &log, &syscall.SysProcAttr{Credential: as}, time.Second
-			cmd.Env = []string{"LD_PRELOAD=" + wrapper[0], "NSS_WRAPPER_PASSWD=" + home + "/passwd", "NSS_WRAPPER_GROUP=" + home + "/group"}
+			cmd.Env = env
 			err = cmd.Start()
 			socket.Close()
 			if err != nil {

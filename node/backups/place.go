@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 )
 
-// A Place is where backups are stored. A backup counts once it was read again from there, byte by byte. Nothing that is there is
+// A Place is a destination for backups. A backup counts once it was read again from there, byte by byte. Nothing that is there is
 // ever replaced, and only a directory is tidied: elsewhere no right to delete is needed.
 type Place interface {
 	Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error
@@ -23,7 +23,7 @@ type Place interface {
 	String() string // for people
 }
 
-// A Target is a place where this node stores backups: a directory, an S3-compatible store or an SFTP server. One of Directory, S3
+// A Target has the settings of a destination: a directory, an S3-compatible store or an SFTP server. One of Directory, S3
 // and SFTP is set.
 type Target struct {
 	Name         string

@@ -202,9 +202,7 @@ func (c connection) entries(prefix string) ([]entry, error) {
 			found = append(found, entry{e.Name(), e.Size()})
 		}
 	}
-	// A server can list a name twice.
-	slices.SortFunc(found, func(a, b entry) int { return strings.Compare(a.name, b.name) })
-	return slices.CompactFunc(found, func(a, b entry) bool { return a.name == b.name }), nil
+	return found, nil
 }
 
 func (s *server) Open(ctx context.Context, name string) (io.ReadCloser, error) {

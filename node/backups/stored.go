@@ -122,7 +122,7 @@ func (b *Backups) named(name string) (*target, error) {
 	return nil, acts.Refuse("node %s has no destination for backups with the name %q: it has %s", b.h.Name(), acts.Clipped(name), cmp.Or(strings.Join(names, ", "), "none"))
 }
 
-// Fetch gets a backup from one of this node's targets: "nas/keyferry-pki-node1-20261218T020000Z.tar", as List has it. The caller
+// Fetch gets a backup from one of this node's destinations: "nas/keyferry-pki-node1-20261218T020000Z.tar", as List has it. The caller
 // closes the copy, which is on this node's disk.
 func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, error) {
 	place, name, _ := strings.Cut(stored, "/")
@@ -148,7 +148,7 @@ func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, er
 	select {
 	case r := <-done:
 		if r.err != nil {
-			return nil, 0, acts.Refuse("the backup cannot be read from %s: %w", place, r.err)
+			return nil, 0, DestinationError{acts.Refuse("the backup cannot be read from %s: %w", place, r.err)}
 		}
 		return r.f, r.size, nil
 	case <-ctx.Done():
@@ -157,7 +157,7 @@ func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, er
 				r.f.Close()
 			}
 		}()
-		return nil, 0, acts.Refuse("the destination %s does not answer (%w): check the disk or the network, or choose a backup from another destination", place, ctx.Err())
+		return nil, 0, DestinationError{acts.Refuse("the destination %s does not answer (%w): check the disk or the network, or choose a backup from another one", place, ctx.Err())}
 	}
 }
 
