@@ -83,6 +83,29 @@ func TestFilesOfLargeToken(t *testing.T) {
 		t.Errorf("a new usage is not read: %v", err)
 	}
 
+	fresh := func() hsm.Objects {
+		t.Helper()
+		o, err := token.Objects(t.Context(), 0, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return o
+	}
+	fresh()
+	for n := range 3 {
+		id := []byte{'n', byte(n)}
+		other.Make(id, "newer", 1)
+		fresh()
+		other.AllowDerive(oldID(30 + n))
+		other.AllowDerive(id)
+		for range n { // looks that see the files change, and read no usage
+			look(hsm.LookFound)
+		}
+		if o := fresh(); find(o, oldID(30+n)).Usage&find(o, id).Usage&hsm.UseDerive == 0 {
+			t.Errorf("after %d other looks, a fresh listing lacks a new usage", n)
+		}
+	}
+
 	look(hsm.LookAll)
 	other.SetID(oldID(10), []byte("taken"))
 	if err := token.Rename(t.Context(), key, []byte("taken"), "renamed"); hsm.CodeOf(err) != hsm.BadInput {

@@ -233,7 +233,7 @@ func (m *Module) refresh(ctx context.Context, since time.Time) error {
 }
 
 // Objects lists keys and certificates. Give the generation of the last answer to be told "unchanged"
-// cheaply. With fresh every attribute is read again, otherwise only those of objects not seen before.
+// cheaply. With fresh every attribute is current; otherwise only objects that were not seen before are read.
 func (t *Token) Objects(ctx context.Context, generation uint64, fresh bool) (Objects, error) {
 	return once[Objects](ctx, t.module, OpObjects, ObjectsArgs{t.Serial, generation, fresh}, listDeadline)
 }

@@ -106,7 +106,8 @@ func cString(s string) unsafe.Pointer { return unsafe.Pointer(C.CString(s)) }
 
 // wrapKey calls C_WrapKey once with room for size bytes. The parameters of RSA-OAEP are those of oaep.
 func (c *cryptoki) wrapKey(s pkcs11.SessionHandle, mechanism uint, kek, key pkcs11.ObjectHandle, size int) ([]byte, error) {
-	out := make([]byte, size)
+	out := unsafe.Slice((*byte)(C.calloc(1, C.size_t(size))), size) // mostly unused, so it is kept from the garbage collector
+	defer C.free(unsafe.Pointer(unsafe.SliceData(out)))
 	n := C.ulong_t(size)
 	if err := rv(C.wrap_key(c.list, C.ulong_t(s), C.ulong_t(mechanism), C.ulong_t(kek), C.ulong_t(key), ptr(out), &n)); err != nil {
 		return nil, err
@@ -114,7 +115,7 @@ func (c *cryptoki) wrapKey(s pkcs11.SessionHandle, mechanism uint, kek, key pkcs
 	if n > C.ulong_t(size) {
 		return nil, pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)
 	}
-	return out[:n], nil
+	return bytes.Clone(out[:n]), nil
 }
 
 func (c *cryptoki) login(s pkcs11.SessionHandle, user uint, code []byte) error {

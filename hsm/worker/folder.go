@@ -21,6 +21,7 @@ type folder struct {
 
 	searched bool // no file has changed since the last search
 	compared bool // the names of each known object were read after its file last changed, or are waiting in the round
+	read     bool // each known object was read whole after its file last changed
 }
 
 // A stamp changes with each write to a file. The zero stamp is unknown.
@@ -56,7 +57,7 @@ func (f *folder) check(known int) {
 		return
 	}
 	kept := untouched(was.objects, f.objects)
-	f.compared = was.compared && kept
+	f.compared, f.read = was.compared && kept, was.read && kept
 	f.searched = was.searched && kept && untouched(was.others, f.others) && len(f.objects)+len(f.others) == len(was.objects)+len(was.others)
 }
 
@@ -82,6 +83,9 @@ func (f *folder) found(n int) {
 
 // comparing notes that all names are about to be read.
 func (f *folder) comparing() { f.compared = f.searched }
+
+// reading notes that all objects are about to be read whole.
+func (f *folder) reading() { f.compared, f.read = f.searched, f.searched }
 
 func (f *folder) forget() { *f = folder{path: f.path} }
 

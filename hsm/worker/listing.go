@@ -2,6 +2,7 @@ package worker
 
 import (
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -34,7 +35,7 @@ const (
 	onlyNew   depth = iota // what was read before counts
 	names                  // names are compared with what is known, and a few objects are read whole in turn
 	allNames               // also those of all public keys, certificates and data objects
-	whole                  // everything is read again
+	whole                  // everything is read again, unless the files show that it is unchanged
 	onlyRound              // the round continues, and the token is searched only if that finds a change
 )
 
@@ -140,7 +141,7 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		u.readRelated() // now, because the search may fail
 	}
 	c.folder.check(len(c.objects))
-	if d == names || d == whole || !c.folder.searched { // these two do not rely on files
+	if d == names || !c.folder.searched { // the periodic look does not rely on files
 		files := c.folder.count()
 		found, err := w.present(s, c.objects)
 		if err != nil {
@@ -151,11 +152,14 @@ func (w *worker) listWithin(t *openToken, s pkcs11.SessionHandle, d depth, limit
 		c.folder.found(len(found))
 		u.dropMissing(found)
 	}
-	if handles := c.handles; d == whole {
+	switch handles := c.handles; {
+	case d == whole && c.folder.read:
+		u.readAll(slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return c.objects[h].settled() }))
+	case d == whole:
 		c.round = round{}
-		c.folder.comparing()
+		c.folder.reading()
 		u.readAll(handles)
-	} else {
+	default:
 		c.round.plan(handles, c.objects, c.needed(d, limit))
 		if d == allNames {
 			c.folder.comparing()

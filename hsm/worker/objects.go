@@ -35,6 +35,11 @@ func (o object) equal(other object) bool {
 	return o.class == other.class && o.loose == other.loose && maps.EqualFunc(o.values, other.values, bytes.Equal)
 }
 
+// settled reports whether an object was read whole, and nothing suggests that it is still being written.
+func (o object) settled() bool {
+	return o.values != nil && !o.loose && o.torn.IsZero() && o.again.IsZero()
+}
+
 // isKey reports whether the object is a private or secret key.
 func (o object) isKey() bool {
 	return o.class == pkcs11.CKO_PRIVATE_KEY || o.class == pkcs11.CKO_SECRET_KEY

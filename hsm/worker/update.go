@@ -62,7 +62,7 @@ func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
 	}
 }
 
-// readAll reads every object whole, and discards what was concluded from it.
+// readAll reads some objects whole, and discards what was concluded from all.
 func (u *update) readAll(handles []pkcs11.ObjectHandle) {
 	u.each(handles, func(h pkcs11.ObjectHandle) { u.read(h, readWhole) })
 	for h, o := range u.c.objects {
