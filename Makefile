@@ -119,6 +119,9 @@ bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost lea
 bench-sizes: deps-demo ## detection, import and synchronization with 100 to 15,000 objects on a token: to bench/RESULTS.md, in 15 minutes
 	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md
 
+bench-backup: deps-demo ## backups and a drill with 5,000 keys: to bench/RESULTS.md, in 2 minutes
+	$(GO) test -run '^$$' -bench 'Backup$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
+
 bench-beside: deps-demo ## new keys and export as in bench-sizes, with the code of commit OLD and with this one; in 4 minutes
 	@test -n "$(OLD)" || { echo "say which commit: make bench-beside OLD=b7f3075"; exit 2; }
 	rm -rf bin/beside && mkdir -p bin/beside && git archive $(OLD) | tar -x -C bin/beside --exclude=bench && cp -r bench bin/beside
@@ -126,8 +129,8 @@ bench-beside: deps-demo ## new keys and export as in bench-sizes, with the code 
 	$(GO) test -c -o bin/bench-new ./bench
 	for which in old new; do echo "== $$which"; bin/bench-$$which -test.run '^$$' -test.bench 'Brief$$' -test.benchtime 1x || exit; done
 
-bench: bench-cluster bench-sizes ## both, and export, import, backups and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
-	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Backup|Signing' -benchtime 1x -timeout 30m ./bench
+bench: bench-cluster bench-sizes bench-backup ## these three, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
+	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Signing' -benchtime 1x -timeout 30m ./bench
 
 sim: ## 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100 in each) and SIM_NODES say how large
 	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node

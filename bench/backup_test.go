@@ -3,6 +3,7 @@ package bench
 import (
 	"bytes"
 	"crypto/sha256"
+	"fmt"
 	"io"
 	"runtime"
 	"slices"
@@ -14,8 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node"
 )
 
-// BenchmarkBackup backs up a slot with 5,000 keys and runs a drill with it, beside C_WrapKey for each key. The first backup also opens
-// each key again, the next one only wraps them. Meanwhile another program signs with a key of the slot, as fast as it can.
+// BenchmarkBackup backs up a slot with 5,000 keys and runs a drill with it, beside C_WrapKey for each key.
 func BenchmarkBackup(b *testing.B) {
 	const keys = 5000
 	c := newCluster(b, 1)
@@ -25,8 +25,8 @@ func BenchmarkBackup(b *testing.B) {
 	}
 	c.reopen(b)
 	t := c.token(b, 0, "backup")
-	handles, _ := c.makeKeys(b, t, "P-256", keys)
-	c.settle(b, "backup", keys)
+	handles, _ := c.makeKeys(b, t, "P-256", keys-5) // a slot has no room for more
+	c.settle(b, "backup", keys-5)
 	recovery, err := m.Backups.NewCode(console, false)
 	if err != nil {
 		b.Fatal(err)
@@ -35,34 +35,65 @@ func BenchmarkBackup(b *testing.B) {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		began := time.Now()
-		if _, err := t.Wrap(handles); err != nil {
-			b.Fatal(err)
-		}
-		floor := time.Since(began)
-		b.ReportMetric(floor.Seconds(), "s-C_WrapKey")
-		rest := signWhile(b, t, func() { time.Sleep(5 * time.Second) })
+		out := newTable("Backups", "`make bench-backup`: one node with its worker, SoftHSM2, a slot with 5,000 P-256 key pairs. The first backup also opens each key again. "+
+			"Before each later one, another program creates a key. Computing time is that of node and worker together, and depends less on other programs. Floor and backups take turns.")
 		var file []byte
-		for _, which := range []string{"first", "next"} {
-			began, memory := time.Now(), peak()
-			waits := signWhile(b, t, func() { file = download(b, m) })
-			b.ReportMetric(time.Since(began).Seconds(), "s-"+which)
-			b.ReportMetric(memory()/1e6, "MB-memory-"+which)
-			b.ReportMetric(at(waits, 50), "ms-sign-median-"+which)
-			b.ReportMetric(at(waits, 99), "ms-sign-p99-"+which)
+		backUp := func() { file = download(b, m) }
+		first := measure(b, backUp)
+		var floors, later []cost
+		for i := range 5 {
+			floors = append(floors, measure(b, func() {
+				if _, err := t.Wrap(handles); err != nil {
+					b.Fatal(err)
+				}
+			}))
+			if _, err := t.FillEC(fmt.Appendf(nil, "new %d", i), "new"); err != nil {
+				b.Fatal(err)
+			}
+			c.settle(b, "backup", keys-4+i)
+			later = append(later, measure(b, backUp))
 		}
-		b.ReportMetric(at(rest, 50), "ms-sign-median-rest")
-		b.ReportMetric(at(rest, 99), "ms-sign-p99-rest")
-		b.ReportMetric(float64(len(file))/1e6, "MB-file")
-		began = time.Now()
-		job, _, err := m.Restores.Drill(b.Context(), console, bytes.NewReader(file), int64(len(file)), bytes.Clone(recovery))
-		c.finish(b, m)(job, err)
-		b.ReportMetric(time.Since(began).Seconds(), "s-drill")
+		drill := measure(b, func() {
+			job, _, err := m.Restores.Drill(b.Context(), console, bytes.NewReader(file), int64(len(file)), bytes.Clone(recovery))
+			c.finish(b, m)(job, err)
+		})
 		if d := m.State().Backup.Drills; d[len(d)-1].Proved != keys {
 			b.Fatalf("the drill: %+v", d)
 		}
+		floor := median(floors)
+		for _, row := range []struct {
+			what string
+			cost
+		}{{"first backup", first}, {"later backup, median of 5 (aim: 3)", median(later)}, {"drill", drill}} {
+			out.beside(row.what, []time.Duration{row.elapsed}, "`C_WrapKey` for each key", floor.elapsed)
+			out.beside(row.what+": computing time", []time.Duration{row.computed}, "the same", floor.computed)
+		}
+		rest := signWhile(b, t, func() { time.Sleep(3 * time.Second) })
+		out.beside("a program finds its key and signs during a backup", signWhile(b, t, backUp), "otherwise", rest[len(rest)/2])
+		memory := peak()
+		backUp()
+		out.add("growth of the node's heap during a backup; size of the file", fmt.Sprintf("%.0f MB; %.1f MB", memory()/1e6, float64(len(file))/1e6), "", "")
+		out.save(b)
 	}
 	b.ReportMetric(0, "ns/op") // means nothing here
+}
+
+type cost struct{ elapsed, computed time.Duration }
+
+func measure(b *testing.B, f func()) cost {
+	began, before := time.Now(), computed(b)
+	f()
+	return cost{time.Since(began), computed(b) - before}
+}
+
+func median(costs []cost) cost {
+	var elapsed, computed []time.Duration
+	for _, c := range costs {
+		elapsed, computed = append(elapsed, c.elapsed), append(computed, c.computed)
+	}
+	slices.Sort(elapsed)
+	slices.Sort(computed)
+	return cost{elapsed[len(costs)/2], computed[len(costs)/2]}
 }
 
 func download(b *testing.B, m *node.Member) []byte {
@@ -103,11 +134,6 @@ func signWhile(b *testing.B, t *Token, f func()) (took []time.Duration) {
 	signer.Wait()
 	slices.Sort(took)
 	return took
-}
-
-// at is a percentile in milliseconds.
-func at(took []time.Duration, percent int) float64 {
-	return took[len(took)*percent/100].Seconds() * 1e3
 }
 
 // peak watches how much the heap grows, until it is asked.

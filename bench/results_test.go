@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-var resultsFile = flag.String("results", "", "`file` that BenchmarkCluster and BenchmarkSizes write their tables to")
+var resultsFile = flag.String("results", "", "`file` that benchmarks write their tables to")
 
 const resultsHead = "# Benchmark results\n\nWritten by the benchmarks; do not edit. Compare ratios: absolute times depend on the machine and its load.\n"
 
