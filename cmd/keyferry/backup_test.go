@@ -105,6 +105,9 @@ func TestBackupCommands(t *testing.T) {
 	if _, err := fresh.keyferry(secrets, "backup", "restore", stored, "--as", "anna"); err == nil || !strings.Contains(err.Error(), "--yes") {
 		t.Errorf("without a confirmation: %v", err)
 	}
+	if out := fresh.must(code+"\n", "backup", "restore", stored, "--as", "anna", "--yes", "--dry-run"); !strings.Contains(out, "Who has to take part: anna") {
+		t.Errorf("the preview:\n%s", out)
+	}
 	fresh.must(secrets, "backup", "restore", stored, "--as", "anna", "--yes")
 	fresh.must("", "slots", "create", "payments")
 	if s := fresh.slot("payments"); s.State != cluster.Active {

@@ -128,8 +128,11 @@ func TestReleasedBackup(t *testing.T) {
 	n.start()
 	n.must("", "backup", "verify", file)
 	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", demoUser, "--yes")
-	n.must(n.Code+"\n", "slots", "create", demoCA, "--mode", "manual")
+	n.must(n.Code+"\n", "slots", "create", demoCA)
 	n.must("", "slots", "create", demoAuto)
+	if ca, auto := n.slot(demoCA).Mode, n.slot(demoAuto).Mode; ca != cluster.Manual || auto != cluster.Generated {
+		t.Errorf("the slots have come back in the modes %s and %s", ca, auto)
+	}
 	n.must(n.Recovery+"\n", "backup", "restore", file, "--all-slots")
 	n.checkKeys("node5", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Label == "local" }))
 	n.checkState()
