@@ -7,7 +7,7 @@ import (
 )
 
 // Acceptance is a person's word that a key which cannot travel stays where it is on purpose. Such a key is no gap that
-// somebody has to close.
+// somebody has to close, neither on other nodes nor in backups.
 type Acceptance struct {
 	Slot   string    `json:"slot"`
 	Key    string    `json:"key"`   // fingerprint
@@ -34,13 +34,19 @@ type AcceptKey struct {
 	Key    string `json:"key"`   // fingerprint
 	Label  string `json:"label"` // as its author saw it
 	Reason string `json:"reason"`
+
+	NoBackup bool `json:"no_backup,omitempty" since:"4"` // no stored backup restores it
 }
 
 func (c *AcceptKey) slot() string { return c.Slot }
 func (c *AcceptKey) Kind() string { return "key.accept" }
 
 func (c *AcceptKey) describe() (string, string) {
-	return "slot/" + c.Slot, clipTo("key "+c.Label+" ("+c.Key+") stays where it is: "+c.Reason, maxText-10)
+	stays := "stays where it is"
+	if c.NoBackup {
+		stays += ", and no backup restores it"
+	}
+	return "slot/" + c.Slot, clipTo("key "+c.Label+" ("+c.Key+") "+stays+": "+c.Reason, maxText-10)
 }
 
 func (c *AcceptKey) validate() error {

@@ -62,7 +62,7 @@ func keylessHistory() []step {
 	report := step{"node2", daemon2, &ReportData{Slot: "tls", Certificates: true, Put: map[string]Datum{testInvite(1): anchor, testInvite(2): anchor}}}
 	return []step{
 		{"node3", daemon3, &ReportKeys{Slot: "zones", Remove: []string{"zsk-3"}, Deleted: []string{"zsk-3"}}},
-		{"node1", anna, &SetSync{Slot: "tls", Sync: SyncPolicy{Mode: Automatic, Certificates: true}}},
+		{"node1", anna, &SetSync{Slot: "tls", Sync: SyncPolicy{Mode: Automatic, Certificates: true, Seal: true, BackupFirst: true}}},
 		report, report, // time passes
 		{"node2", daemon2, &ReportData{Slot: "tls", Certificates: true, Remove: []string{testInvite(1)}, Problem: "it is full"}},
 		{"node2", daemon2, &FollowDeletion{Slot: "zones", Key: "zsk-1", Missed: "node3"}},

@@ -20,6 +20,8 @@ type SyncPolicy struct {
 
 	Certificates bool `json:"certificates,omitempty" since:"4"` // so do certificates that belong to no key; only with Automatic
 
+	BackupFirst bool `json:"backup_first,omitempty" since:"4"` // a key is sealed only once a stored backup restores it
+
 	Deletions int `json:"deletions_after,omitempty" since:"3"` // seconds after which the others follow when a program deletes a key on one node; 0: they keep it
 
 	Set     time.Time `json:"set,omitzero"`
@@ -70,6 +72,9 @@ func (p SyncPolicy) Words() string {
 	if p.Seal {
 		words = append(words, "sealed once all have them")
 	}
+	if p.BackupFirst {
+		words = append(words, "but not before they are backed up")
+	}
 	if p.Ready > 0 {
 		words = append(words, "ready on "+plural(p.Ready, "node"))
 	}
@@ -95,6 +100,9 @@ func CheckSync(p SyncPolicy) error {
 	}
 	if p.Seal && !p.ByItself() {
 		return errorf(Invalid, "keys can be sealed only where they are synchronized automatically or after release: otherwise nobody knows when the last node has them")
+	}
+	if p.BackupFirst && !p.Seal {
+		return errorf(Invalid, "keys wait for a backup only where they are sealed: switch sealing on, too")
 	}
 	if p.Data && p.Mode != Automatic {
 		return errorf(Invalid, "data objects are copied only where keys are synchronized automatically (%s): switch them off", Automatic)

@@ -37,7 +37,7 @@ func reportKeyAgain(c *call) error {
 	if err := c.m.Keys.ReportAgain(c.Request().Context(), c.actor, slot, fp); err != nil {
 		return err
 	}
-	return c.done(paths.Key(slot, fp), "The key is reported again as missing on nodes that do not have it.")
+	return c.done(paths.Key(slot, fp), "The key is reported again where nodes or backups lack it.")
 }
 
 // acceptKeys accepts the ticked keys of the coverage page. Each is named by its fingerprint and its slot.

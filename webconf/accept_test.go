@@ -62,7 +62,7 @@ func TestAcceptKeys(t *testing.T) {
 	vera.get(path).wants(t, http.StatusOK, "A crypto officer of the slot can accept this")
 	vera.post(path+"/accept", "reason", "x").wants(t, http.StatusForbidden)
 	alice.post(path+"/accept", "reason", " ").wants(t, http.StatusUnprocessableEntity, "others can later see why the key stays")
-	alice.follow(alice.post(path+"/accept", "reason", "made for node1")).wants(t, http.StatusOK, "Accepted: this key stays on node1", "alice", "made for node1", "Report missing copies again")
+	alice.follow(alice.post(path+"/accept", "reason", "made for node1")).wants(t, http.StatusOK, "Accepted: this key stays on node1", "alice", "made for node1", "Report missing copies and backups again")
 	alice.post(path+"/accept", "reason", "again").wants(t, http.StatusUnprocessableEntity, "already accepted")
 
 	alice.get("/coverage").wants(t, http.StatusOK, "Keys that cannot be copied", "stays-2", "node1 Not extractable: it was created", "Accept selected keys")

@@ -67,10 +67,6 @@ func apiActivate(c *call, q struct {
 	return c.slotNow(c.m.Slots.Activate(c.Request().Context(), c.actor, c.Param("label"), q.Code))
 }
 
-func apiDeactivate(c *call, _ struct{}) (slots.View, error) {
-	return c.slotNow(c.m.Slots.Deactivate(c.Request().Context(), c.actor, c.Param("label")))
-}
-
 func apiChangeCode(c *call, q struct {
 	Old []byte `json:"old"`
 	New []byte `json:"new"`

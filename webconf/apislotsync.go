@@ -18,6 +18,7 @@ func apiSetSync(c *call, now keysync.SlotSync, q struct {
 	Types   *[]string `json:"types"`
 	Most    *int      `json:"most"`
 	Seal    *bool     `json:"seal"`
+	Backup  *bool     `json:"backup_first"`
 	Ready   *int      `json:"ready"`
 	Data    *bool     `json:"data"`
 	Certs   *bool     `json:"certificates"`
@@ -31,6 +32,8 @@ func apiSetSync(c *call, now keysync.SlotSync, q struct {
 	set(&p.Types, q.Types)
 	set(&p.Most, q.Most)
 	set(&p.Seal, q.Seal)
+	p.BackupFirst = p.BackupFirst && p.Seal
+	set(&p.BackupFirst, q.Backup)
 	set(&p.Ready, q.Ready)
 	set(&p.Data, q.Data)
 	set(&p.Certificates, q.Certs)

@@ -7,17 +7,21 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 type destroyView struct {
-	Key     coverage.KeyCoverage
-	Name    string // to be typed
-	Path    string // of the form
-	Apps    []string
-	Ordered *cluster.Destruction // it was ordered already
+	Key      coverage.KeyCoverage
+	Name     string // to be typed
+	Path     string // of the form
+	Apps     []string
+	Clients  []string // signing clients that may use the key
+	BackedUp backedup.Fallback
+	Ordered  *cluster.Destruction // it was ordered already
 }
 
 // destroyPage says what it means to destroy a key everywhere, before somebody does.
@@ -33,6 +37,7 @@ func showDestroy(c *call, f *form) error {
 
 func destroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *form) page {
 	v := destroyView{Key: k, Name: cmp.Or(k.Key.Label, k.Key.ID), Path: paths.Destroy(k.Slot, k.Key.Fingerprint)}
+	v.BackedUp, v.Clients = backedup.FallbackOf(s.State, k.Slot, k.Key.Fingerprint), signing.ClientsOf(s.State, k.Slot, k.Key.Fingerprint, s.Now)
 	for _, name := range slices.Sorted(maps.Keys(s.State.Apps)) {
 		if slices.Contains(s.State.Apps[name].Slots, k.Slot) {
 			v.Apps = append(v.Apps, name)
@@ -45,7 +50,7 @@ func destroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *form) page
 		Crumbs: []crumb{{"Key coverage", "/coverage"}, {"Key " + v.Name, paths.Key(k.Slot, k.Key.Fingerprint)}}}
 }
 
-// destroyKey wants the name typed: nothing brings the key back.
+// destroyKey wants the name typed: there may be no way back.
 func destroyKey(c *call) error {
 	d, err := c.keyDetails()
 	if err != nil {
@@ -58,6 +63,11 @@ func destroyKey(c *call) error {
 		}
 		return c.done("/coverage/destroyed", fmt.Sprintf("Every node destroys its copy of the key %s as soon as its slot is open.", name))
 	})
+}
+
+// SlotActive reports whether a slot is active on a node, as that node last reported.
+func (f frame) SlotActive(slot, node string) bool {
+	return f.state != nil && f.state.Slots[slot].Seats[node].State == cluster.Active
 }
 
 // destroyedPage lists the keys that are destroyed everywhere, and the word of each node.

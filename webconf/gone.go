@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -52,6 +53,8 @@ type goneView struct {
 	Form  string // its name
 	Path  string // of the form
 
+	Fallbacks []string // what brings back the keys that only the node has
+
 	About   string
 	Instead *alternative // the other departure
 	Still   string       // what may help before keys are lost that only the node has
@@ -91,6 +94,7 @@ func (d *departure) pageOf(s *situation.Situation, t coverage.Theft, f *form) pa
 	if n, ok := s.State.Nodes[t.Node]; ok {
 		v.Mark = words.MemberMark(n, s.Seen[t.Node])
 	}
+	v.Fallbacks = backedup.Sentences(backedup.OnlyOn(s.State, t.Node))
 	d.guide(s, v)
 	return page{Name: "gone", Title: v.Title, Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Form: f, Data: v}
 }
@@ -210,6 +214,15 @@ func apiReplaceNode(c *call, q struct {
 	return invitedTo(c.m.Replace(c.Request().Context(), c.actor, c.Param("node"), q.GiveUp, replaceLife))
 }
 
-func apiLosses(c *call) (coverage.Losses, error) { return c.m.Losses(c.Param("node")) }
+// lossesAnswer is what is lost with a node, and what brings back the keys that only it has.
+type lossesAnswer struct {
+	coverage.Losses
+	BackedUp []backedup.Fallback `json:"backed_up,omitempty"`
+}
+
+func apiLosses(c *call) (lossesAnswer, error) {
+	l, err := c.m.Losses(c.Param("node"))
+	return lossesAnswer{l, backedup.OnlyOn(c.m.State(), l.Node)}, err
+}
 
 func apiTheft(c *call) (coverage.Theft, error) { return c.m.Theft(c.Param("node")) }

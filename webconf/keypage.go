@@ -5,8 +5,11 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
@@ -20,6 +23,14 @@ type keyView struct {
 	Decide  []situation.Decision
 	Tasks   []issuing.Task // about its certificate
 	Escrow  bool           // it can be taken into escrow here
+
+	BackedUp backedup.Fallback
+	Sealing  string // what it waits for before it is sealed
+}
+
+// Acceptable reports whether a person can accept that the key stays in its HSM.
+func (v keyView) Acceptable() bool {
+	return v.Key.Stuck() || v.BackedUp.Cause == backedup.Stays && !v.Key.Leaves()
 }
 
 // theKey is the slot and the fingerprint that the address names.
@@ -46,6 +57,7 @@ func showKey(c *call, f *form) error {
 
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	v := keyView{Key: newCoverageRow(s, d.KeyCoverage), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint), Tasks: s.TasksOf(d.Slot, d.Key.Fingerprint)}
+	v.BackedUp, v.Sealing = backedup.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
 	for _, copy := range d.Copies {
 		v.Here = v.Here || copy.Node == s.Node
 		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == cluster.PrivateKey && s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != cluster.UseEscrow
@@ -64,10 +76,20 @@ func (v keyView) Copy(name string) coverage.KeyCopy {
 	return coverage.KeyCopy{}
 }
 
-func apiKey(c *call) (coverage.KeyDetails, error) {
+// keyAnswer is a key in the API.
+type keyAnswer struct {
+	coverage.KeyDetails
+	BackedUp backedup.Fallback `json:"backed_up"`
+	Sealing  string            `json:"sealing,omitempty"` // what it waits for before it is sealed
+	Clients  []string          `json:"signing_clients,omitempty"`
+}
+
+func apiKey(c *call) (keyAnswer, error) {
 	slot, fp, err := c.findKey()
 	if err != nil {
-		return coverage.KeyDetails{}, err
+		return keyAnswer{}, err
 	}
-	return c.details(slot, fp)
+	d, err := c.details(slot, fp)
+	s := c.m.State()
+	return keyAnswer{d, backedup.FallbackOf(s, slot, fp), keysync.SealWaits(s, slot, fp), signing.ClientsOf(s, slot, fp, time.Now())}, err
 }

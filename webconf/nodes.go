@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -79,6 +80,8 @@ type nodeRow struct {
 	Older    bool   // its program is older than that of other nodes
 	HasOwner bool   // the owner key is on its admin token
 	Entry    string // how far it is, where it is no full member yet
+
+	Fallbacks []string // what brings back the keys that only it has
 }
 
 // An inviteRow is a one-time code that has not been used.
@@ -111,8 +114,19 @@ func showCluster(c *call, f *form, made *node.Invitation, waits ...string) error
 func newClusterView(s *situation.Situation) clusterView {
 	v := clusterView{Node: s.Node, Name: s.State.Cluster.Name, Created: s.State.Cluster.Created, Quorum: s.Status.Quorum,
 		Votes: s.Votes(), Ends: s.CertificateEnds}
+	alone := map[string]bool{} // so that the keys of most nodes need not be compared
+	for _, k := range s.Coverage {
+		if k.Alone || len(k.Holders) == 1 {
+			for _, name := range k.Holders {
+				alone[name] = true
+			}
+		}
+	}
 	for _, name := range s.Names() {
 		r := newNodeRow(s, s.State.Nodes[name])
+		if !r.Here && alone[name] {
+			r.Fallbacks = backedup.Sentences(backedup.OnlyOn(s.State, name))
+		}
 		v.Nodes = append(v.Nodes, r)
 		if r.Status != cluster.Connected && s.Now.Sub(r.Joined) < entryTime {
 			v.Entering = append(v.Entering, name)

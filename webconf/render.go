@@ -42,7 +42,7 @@ func functions(files *static) template.FuncMap {
 		"alertMark": alertMark, "objectName": objectName, "objectNoun": objectNoun, "objectWords": objectWords,
 
 		"policyWord": PolicyWord, "approvalMark": approvalMark, "requests": newRequestList,
-		"drillMark": drillMark, "backedUpMark": words.BackedUpMark, "backupAdvice": words.BackupAdvice, "drilledMark": drilledMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
+		"drillMark": drillMark, "backedUpMark": words.BackedUpMark, "backupAdvice": words.BackupAdvice, "backupCause": words.BackupCause, "drilledMark": drilledMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
 		"travel": newTravelChoice, "waitingForm": newWaitingForm,
 	}
 	maps.Copy(all, words.Functions)

@@ -325,6 +325,7 @@ func apiSlotRoutes() []route {
 		{get, v1 + "/slots", cluster.MayView, answer(apiSlots), none},
 		{post, v1 + "/slots", cluster.MayManageSlots, answerTo(apiNewSlot), small},
 		{post, v1 + "/slots/:label/activate", cluster.MayActivate, answerTo(apiActivate), small},
+		{get, v1 + "/slots/:label/unsaved", cluster.MayActivate, answer(apiUnsaved), none},
 		{post, v1 + "/slots/:label/deactivate", cluster.MayActivate, answerTo(apiDeactivate), small},
 		{post, v1 + "/slots/:label/code", cluster.MayManageSlots, answerTo(apiChangeCode), small},
 		{post, v1 + "/slots/:label/remove", cluster.MayManageSlots, answerTo(apiRemoveSlot), small},

@@ -58,7 +58,7 @@ func TestOneToken(t *testing.T) {
 		{page{Name: "coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 1)}, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell.", "one copy on node1 and node2",
 			"Only the token that node1 and node2 see holds 2 keys.", "Copy them to a node with another HSM"}},
 		{page{Name: "key", Nav: "/coverage", Data: newKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
-		{conflict, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key, and it cannot be restored.", "<b>node2 sees the same token</b>, so the key is also removed there.", "so the key is also renamed there"}},
+		{conflict, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. Once removed, it cannot be restored from a stored backup or from escrow.", "<b>node2 sees the same token</b>, so the key is also removed there.", "so the key is also renamed there"}},
 		{page{Name: "slot", Nav: "/slots", Data: slot}, []string{"node2 sees the same token</b>", "Afterwards, enter the new code on node2", "would be locked out by a code that only node1 has"}},
 		{page{Name: "coverage", Nav: "/coverage", Data: newCoverageView(cloud, situation.KeyFilter{}, 1)}, []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
 		{page{Name: "key", Nav: "/coverage", Data: newKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})}, []string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},

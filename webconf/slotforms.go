@@ -54,12 +54,6 @@ func activateSlot(c *call) error {
 	}, always("code"))
 }
 
-func deactivateSlot(c *call) error {
-	return slotForm(c, "deactivate", nil, func(ctx context.Context, label string, _ *form) (string, error) {
-		return fmt.Sprintf("Slot %s has been deactivated on %s. It stays closed until somebody enters its code.", label, c.m.Name()), c.m.Slots.Deactivate(ctx, c.actor, label)
-	}, always(""))
-}
-
 func changeCode(c *call) error {
 	return slotForm(c, "code", []string{"old", "new", "again"}, func(ctx context.Context, label string, f *form) (string, error) {
 		if f.twice("new", "again", "new code"); !f.ok() {

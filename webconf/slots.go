@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -157,6 +158,8 @@ type slotView struct {
 
 	Tasks []issuing.Task // about certificates of its keys
 
+	Unsaved backups.Unsaved // keys that need a backup before the slot is closed here
+
 	Uses *usesView // what is decided about it; nil before the cluster knows the slot
 }
 
@@ -192,6 +195,7 @@ func showSlot(c *call, label string, f *form) error {
 		v.Leaving = &l
 	}
 	if v.Slot != nil {
+		v.Unsaved = c.m.Backups.Unsaved(label)
 		if v.Test, err = c.m.Modules.SlotTest(label); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/slots"
@@ -45,6 +46,7 @@ type slotSyncView struct {
 	Waiting  int  // keys that wait for a person
 	Objects  []dataRow
 	Unsealed bool // the module here cannot make keys not extractable
+	NoCode   bool // no backup can be created
 }
 
 // A dataRow is a public data object, and the first of the nodes where it is not as it should be.
@@ -126,7 +128,11 @@ func newSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *form, seen *
 	v := slotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways, nil), Fields: f, Types: cluster.KeyFamilies(), Foreseen: seen, Approval: s.State.CoveredAct("slot.sync")}
 	if f == nil || !f.Values.Has("sync") {
 		v.Fields = policyForm(p)
+		if p.BackupFirst || !p.Seal && s.State.Protocol() >= backedup.Protocol {
+			v.Fields.Values.Set("backup_first", "yes")
+		}
 	}
+	v.NoCode = !backedup.Possible(s.State)
 	for _, name := range s.Names() {
 		_, seated := s.State.Slots[p.Slot].Seats[name]
 		v.Nodes = append(v.Nodes, syncNode{name, seated})
@@ -139,17 +145,22 @@ func newSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *form, seen *
 	if seen != nil {
 		v.Then = countedWays(seen.Now, seen.Then)
 		v.Approval = v.Approval || seen.Policy.Mode == cluster.Automatic && s.State.GuardsTravel() || seen.Policy.Deletions > 0 && (s.State.CoveredAct("key.destroy") || s.State.CoveredAct("key.remove-here"))
-		v.Sealing = seen.Policy.Seal && !p.Seal
+		v.Sealing = sealsMore(seen.Policy, p.SyncPolicy)
 		v.Deleting = seen.Policy.Deletions > 0 && p.Deletions == 0
 		v.Same = samePolicy(seen.Policy, p.SyncPolicy)
 	}
 	return v
 }
 
+// sealsMore reports whether a policy seals keys that the one before does not.
+func sealsMore(p, was cluster.SyncPolicy) bool {
+	return p.Seal && (!was.Seal || was.BackupFirst && !p.BackupFirst)
+}
+
 // samePolicy tells whether two policies say the same.
 func samePolicy(a, b cluster.SyncPolicy) bool {
 	return cmp.Or(a.Mode, cluster.ByHand) == cmp.Or(b.Mode, cluster.ByHand) && slices.Equal(a.Nodes, b.Nodes) && slices.Equal(a.Types, b.Types) &&
-		a.Most == b.Most && a.Seal == b.Seal && a.Ready == b.Ready && a.Data == b.Data && a.Certificates == b.Certificates && a.Deletions == b.Deletions
+		a.Most == b.Most && a.Seal == b.Seal && a.BackupFirst == b.BackupFirst && a.Ready == b.Ready && a.Data == b.Data && a.Certificates == b.Certificates && a.Deletions == b.Deletions
 }
 
 // usualDelay leaves a day to notice that a key was deleted by mistake.
@@ -205,6 +216,7 @@ func (f *form) number(field, what string) int {
 // policyOfForm reads the policy that somebody entered.
 func policyOfForm(f *form) cluster.SyncPolicy {
 	p := cluster.SyncPolicy{Mode: f.text("sync"), Seal: f.text("seal") != "", Data: f.text("data") != "", Certificates: f.text("certificates") != "", Most: f.number("most", "keys"), Ready: f.number("ready", "nodes")}
+	p.BackupFirst = p.Seal && f.Has("backup_first", "yes")
 	if f.text("deletions") == "follow" {
 		seconds, err := keysync.ReadDelay(f.text("delay"))
 		if p.Deletions = seconds; err != nil || seconds == 0 {
@@ -252,7 +264,7 @@ func setSlotSync(c *call) error {
 	if f.text("step") != "set" {
 		return showSlotSync(c, label, f, &seen)
 	}
-	if p.Seal && !was.Seal && f.text("confirm") != label {
+	if sealsMore(p, was) && f.text("confirm") != label {
 		f.fail("confirm", "To confirm, type the label of the slot: %s. Sealed keys can never be copied again.", label)
 		return showSlotSync(c, label, f, &seen)
 	}

@@ -17,13 +17,14 @@ func (a *app) keysAccept() *cobra.Command {
 	var withdraw bool
 	c := &cobra.Command{
 		Use:   "accept [SLOT] KEY {--reason TEXT | --withdraw}",
-		Short: "Accept that a key stays where it is, because it cannot be copied",
-		Long: `Accept that a key stays where it is, because it cannot be copied. Nodes that lack it are no
-longer reported; your name and the reason are recorded. --withdraw has them reported again. So
+		Short: "Accept that a key stays in its HSM, and that no backup restores it",
+		Long: `Accept that a key stays where it is, because it cannot be copied. No new backup can contain such
+a key: unless an earlier one does, no backup restores it. The key is no longer reported as missing
+on nodes or in backups; your name and the reason are recorded. --withdraw has it reported again. So
 does a change: the key can be copied, appears on another token, or is gone.
 
 SLOT can be omitted if only one slot has a key with that name. "keyferry coverage --show stuck"
-lists the keys that can be accepted.`,
+lists such keys that nodes lack, and "keyferry backup coverage" those that backups lack.`,
 		Example: "  keyferry keys accept ca old-root --reason \"the root stays on node1, with a backup in the safe\"",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -41,15 +42,19 @@ lists the keys that can be accepted.`,
 			if withdraw {
 				do, query = "/report-again", map[string]string{}
 			}
+			before := a.keyBefore(c.Context(), args[0], args[1])
 			k, err := post[coverage.KeyCoverage](c.Context(), a.client(), keyPath(args[0], args[1])+do, query)
 			if err != nil {
 				return err
 			}
 			if withdraw {
-				_, err = fmt.Fprintf(a.out, "The key with the fingerprint %s is reported again on each node that lacks it.\n", k.Key.Fingerprint)
+				_, err = fmt.Fprintf(a.out, "The key with the fingerprint %s is reported again where nodes or backups lack it.\n", k.Key.Fingerprint)
 				return err
 			}
 			_, err = fmt.Fprintf(a.out, "The key with the fingerprint %s stays on %s and is no longer reported.\n", k.Key.Fingerprint, strings.Join(k.Holders, ", "))
+			if before.BackedUp.Status != "" {
+				fmt.Fprintf(a.out, "Without its HSM, it %s.\n", printable(before.BackedUp.Words()))
+			}
 			return err
 		},
 	}

@@ -245,9 +245,13 @@ func (a *app) explain(r card.Asked) {
 	if r.Do == card.Register {
 		fmt.Fprintf(a.err, "Cluster %s asks to register this card for %s.\n", printable(r.Cluster), printable(r.Holder))
 	} else {
-		fmt.Fprintf(a.err, "Cluster %s asks for the keys in a backup that %s created on %s (%s), to restore them on %s.\n",
-			printable(r.Cluster), printable(r.Backup.Node), r.Backup.Created.Format("2006-01-02 15:04 UTC"), ago(r.Backup.Created), printable(r.Node))
-		fmt.Fprintln(a.err, "Answer only if you know who restores them, and why: everybody who has enough answers gets the keys.")
+		purpose, who := "to restore them on "+printable(r.Node), "restores them"
+		if r.Drill {
+			purpose, who = "for a drill on "+printable(r.Node)+", which verifies them and restores nothing", "runs the drill"
+		}
+		fmt.Fprintf(a.err, "Cluster %s asks for the keys in a backup that %s created on %s (%s), %s.\n",
+			printable(r.Cluster), printable(r.Backup.Node), r.Backup.Created.Format("2006-01-02 15:04 UTC"), ago(r.Backup.Created), purpose)
+		fmt.Fprintf(a.err, "Answer only if you know who %s, and why: everybody who has enough answers gets the keys.\n", who)
 	}
 	fmt.Fprintf(a.err, "Requested by %s. Request number: %s. Compare it with the one that is shown there.\n", printable(r.By), r.Number())
 }

@@ -126,6 +126,12 @@ func TestOperatorProtectsWithCards(t *testing.T) {
 
 	if out, err := n.carried(code, holders[:2], "backup", "drill", file); err != nil || !strings.Contains(out, "verified") {
 		t.Errorf("a drill with two cards: %v\n%s", err, out)
+	} else {
+		asked, err := card.ParseRequest([]byte(out))
+		var told bytes.Buffer
+		if newApp(nil, io.Discard, &told).explain(asked); err != nil || !strings.Contains(told.String(), "for a drill on node1") {
+			t.Errorf("the holders are told %q, %v", &told, err)
+		}
 	}
 
 	lose := func() {

@@ -15,21 +15,24 @@ func (a *app) keysDestroy() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "destroy SLOT KEY --confirm LABEL",
 		Short: "Destroy a key on every node",
-		Long: `Destroy a key on every node, with its public key and the certificates that have its ID. This
-cannot be undone. A node that is offline or whose slot is closed does so later, and copies that
-turn up are destroyed, too. Confirm by repeating the label with --confirm; for a key without a
-label, use --confirm "".`,
+		Long: `Destroy a key on every node, with its public key and the certificates that have its ID. A node
+that is offline or whose slot is closed does so later, and copies that turn up are destroyed, too.
+Confirm by repeating the label with --confirm; for a key without a label, use --confirm "".
+
+Only a backup or escrow can bring the key back, and its backups may be deleted automatically from
+then on. Without --confirm, the command says which of them has the key, and destroys nothing.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
+			means := a.keyBefore(c.Context(), args[0], args[1]).destruction()
 			if !c.Flags().Changed("confirm") {
-				return fmt.Errorf("nothing was destroyed. A destroyed key cannot be restored: repeat its label with --confirm")
+				return fmt.Errorf("nothing was destroyed.%s To destroy the key, repeat its label with --confirm", means)
 			}
 			d, err := post[cluster.Destruction](c.Context(), a.client(), keyPath(args[0], args[1])+"/destroy", map[string]string{"label": label, "reason": reason})
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(a.out, "The key %[2]s (%[3]s) is destroyed on %[1]s as soon as the slot is open there. \"keyferry keys destroyed\" shows the progress.\n",
-				strings.Join(slices.Sorted(maps.Keys(d.Nodes)), ", "), d.Key.Label, d.Key.Fingerprint)
+			_, err = fmt.Fprintf(a.out, "The key %[2]s (%[3]s) is destroyed on %[1]s as soon as the slot is open there. \"keyferry keys destroyed\" shows the progress.%[4]s\n",
+				strings.Join(slices.Sorted(maps.Keys(d.Nodes)), ", "), d.Key.Label, d.Key.Fingerprint, means)
 			return err
 		},
 	}

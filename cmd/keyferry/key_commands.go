@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/spf13/cobra"
@@ -157,9 +158,9 @@ func keyPath(slot, key string) string { return "/slots/" + segment(slot) + "/key
 func (a *app) keysShow() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
 		Use:   "show SLOT KEY",
-		Short: "Show a key: its nodes, and its certificates",
+		Short: "Show a key: its nodes, its newest backup, and its certificates",
 		Args:  cobra.ExactArgs(2),
-		RunE:  list(a, at("/slots/%s/key/%s"), func(d coverage.KeyDetails, row func(...any)) { keyTable(d, row) }),
+		RunE:  list(a, at("/slots/%s/key/%s"), keyTable),
 	})
 }
 
@@ -200,22 +201,29 @@ its label, or its ID if it has no label, with --confirm.
 
 Other nodes keep the key, and it is not copied back until somebody restores it ("keyferry sync
 restore"). Nodes that see the same token lose it, too. The last copy in the cluster is removed
-only with --last-copy.`,
+only with --last-copy; without it, the command says whether a backup or escrow has the key.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if confirm == "" {
 				return errors.New("nothing was removed: repeat the label of the key with --confirm")
+			}
+			var before keyDetails
+			if last {
+				before = a.keyBefore(c.Context(), args[0], args[1])
 			}
 			done, err := post[map[string]string](c.Context(), a.client(), keyPath(args[0], args[1])+"/remove", map[string]any{"name": confirm, "last": last})
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(a.out, "The key with the fingerprint %s was removed from %s%s.\n", done["fingerprint"], done["node"], alsoOn(done["same_token"], "it was removed there, too"))
+			if before.BackedUp.Status != "" {
+				printFallbacks(a.out, []backedup.Fallback{before.BackedUp})
+			}
 			return nil
 		},
 	}
 	c.Flags().StringVar(&confirm, "confirm", "", "the `label` or ID of the key, repeated")
-	c.Flags().BoolVar(&last, "last-copy", false, "remove it although no other node has it: the key is lost")
+	c.Flags().BoolVar(&last, "last-copy", false, "remove it although no other node has it: only a backup or escrow can bring it back")
 	return c
 }
 
@@ -235,12 +243,19 @@ func sameTokenOn(nodes []string) string {
 	return strings.Join(nodes, " and ") + " see the same token"
 }
 
-func keyTable(d coverage.KeyDetails, row func(...any)) {
+func keyTable(d keyDetails, row func(...any)) {
 	row("Label", orDash(d.Key.Label))
 	row("ID", orDash(d.Key.ID))
 	row("Type", d.Key.Type+", "+d.Key.Class+" key")
 	row("Fingerprint", d.Key.Fingerprint)
 	row("First seen", ago(d.Since))
+	backupRows(d.BackedUp.Key, row)
+	if d.Sealing != "" {
+		row("Sealed", "not yet: "+d.Sealing)
+	}
+	if len(d.Clients) > 0 {
+		row("Signing clients", strings.Join(d.Clients, ", "))
+	}
 	if !d.Escrowed.IsZero() {
 		row("In escrow", "since "+d.Escrowed.Format("2006-01-02 15:04 UTC"))
 	}
@@ -256,7 +271,7 @@ func keyTable(d coverage.KeyDetails, row func(...any)) {
 	}
 	if acc := d.Accepted; acc != nil {
 		row("Stays", fmt.Sprintf("here only, accepted by %s %s: %s", acc.By, ago(acc.Time), acc.Reason))
-	} else if d.Stuck() {
+	} else if d.Stuck() || d.BackedUp.Cause == backedup.Stays {
 		row("Cannot be copied", "accept that with \"keyferry keys accept\", or create a new key that can be copied")
 	}
 	if d.Deletion != nil {

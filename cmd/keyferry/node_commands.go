@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -286,7 +287,7 @@ tokens whose codes custodians share, and applications that run only there. This 
 node's last report.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			l, err := get[coverage.Losses](c.Context(), a.client(), "/cluster/nodes/"+segment(args[0])+"/losses")
+			l, err := get[nodeLosses](c.Context(), a.client(), "/cluster/nodes/"+segment(args[0])+"/losses")
 			if err != nil {
 				return err
 			}
@@ -301,6 +302,9 @@ node's last report.`,
 						code = "shared by custodians, lost with the node"
 					}
 					row(s.Slot, s.Keys, s.Alone, cmp.Or(strings.Join(s.Others, ", "), "none"), code)
+				}
+				for _, s := range backedup.Sentences(l.BackedUp) {
+					row(s + ".")
 				}
 				if l.Owner {
 					row("No other node that is online has the owner key. Without it no node can join.")
@@ -358,6 +362,10 @@ lists the keys that it had, until you have dealt with them. This cannot be undon
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			path := "/cluster/nodes/" + segment(args[0])
+			if l := a.lossesBefore(c.Context(), args[0]); len(l.BackedUp) > 0 {
+				fmt.Fprintf(a.err, "Only %s holds %s.\n", l.Node, count(len(l.BackedUp), "key"))
+				printFallbacks(a.err, l.BackedUp)
+			}
 			switch {
 			case stolen:
 				if err := a.confirm(yes, fmt.Sprintf("%s will be declared stolen. Its HSM can never join again.", args[0])); err != nil {

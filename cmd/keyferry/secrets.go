@@ -86,3 +86,20 @@ func (a *app) agree(question, flags string) error {
 	}
 	return errors.New("nothing was changed")
 }
+
+// offer asks at the terminal whether to take a precaution. An empty answer is yes.
+func (a *app) offer(question string) (bool, error) {
+	for in := bufio.NewReader(a.in); ; {
+		fmt.Fprintf(a.err, "%s [Y/n] ", question)
+		line, err := in.ReadString('\n')
+		if err != nil {
+			return false, errors.New("nothing was changed")
+		}
+		switch strings.ToLower(strings.TrimSpace(line)) {
+		case "", "y", "yes":
+			return true, nil
+		case "n", "no":
+			return false, nil
+		}
+	}
+}

@@ -50,18 +50,20 @@ func (a *app) slotsCommand() *cobra.Command {
 
 // showSlot prints what became of a slot.
 func (a *app) showSlot(v slots.View, err error) error {
-	return a.show(v, err, func(row func(...any)) {
-		row("Slot", v.Label)
-		row("Node", v.Node)
-		row("Token", v.Serial+" in module "+v.Module)
-		row("Mode", slots.ModeOf(v.Mode, v.CodeFacts))
-		row("State", string(v.State)+" "+v.Reason)
-		if v.Custodians {
-			row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
-		} else if v.Waits {
-			row("Keys", fmt.Sprintf("none are sent to or from %s until a security officer admits this token: keyferry slots admit %s --node %s", v.Node, v.Label, v.Node))
-		}
-	})
+	return a.show(v, err, func(row func(...any)) { slotRows(v, row) })
+}
+
+func slotRows(v slots.View, row func(...any)) {
+	row("Slot", v.Label)
+	row("Node", v.Node)
+	row("Token", v.Serial+" in module "+v.Module)
+	row("Mode", slots.ModeOf(v.Mode, v.CodeFacts))
+	row("State", string(v.State)+" "+v.Reason)
+	if v.Custodians {
+		row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
+	} else if v.Waits {
+		row("Keys", fmt.Sprintf("none are sent to or from %s until a security officer admits this token: keyferry slots admit %s --node %s", v.Node, v.Label, v.Node))
+	}
 }
 
 func (a *app) slotActivate() *cobra.Command {
@@ -86,17 +88,6 @@ custodians share are opened with "keyferry slots contribute".`,
 	})
 	c.Flags().StringVar(&nodes, "node", "", "`nodes` on which to open it: all, or names separated by commas (default: this node)")
 	return c
-}
-
-func (a *app) slotDeactivate() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "deactivate LABEL",
-		Short: "Close a manual slot until its code is entered again",
-		Args:  cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			return a.showSlot(post[slots.View](c.Context(), a.client(), "/slots/"+segment(args[0])+"/deactivate", struct{}{}))
-		},
-	})
 }
 
 func (a *app) slotChangeCode() *cobra.Command {

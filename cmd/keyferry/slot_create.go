@@ -161,7 +161,7 @@ func (a *app) slotRemove() *cobra.Command {
 the slot again: if only the node knows the code, it keeps it for that.
 
 The command first says what is lost: applications that no longer get their code, and keys that
-no other node has.`,
+no other node has, with the backups that restore them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			l, err := confirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() (slots.Leaving, error) {
@@ -171,6 +171,9 @@ no other node has.`,
 				row("Slot", l.Slot+" was removed from "+l.Node)
 				row("Token", fmt.Sprintf("%s stays in module %s, with %s", l.Serial, l.Module, count(l.Keys, "key")))
 				row("", l.WayBack())
+				for _, s := range l.Fallbacks() {
+					row("", s+".")
+				}
 			})
 		},
 	}

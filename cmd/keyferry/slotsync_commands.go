@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/spf13/cobra"
@@ -48,12 +50,17 @@ program deletes on one node is deleted on the others after this time, unless som
 as destroying and removing keys.
 
 --seal cannot be undone. As soon as all participating nodes have a key, it is made not
-extractable on all of them. It can then never be copied again, not even to a new node.`
+extractable on all of them. It can then never be copied again, not even to a new node or a backup.
+
+With --backup-first, a key is sealed only once a stored backup restores it: on another machine, if
+a participating node has such a destination. That backup is its last: it lacks later certificates
+and names, and opens only with the recovery code and smart cards of that time. Without the flag,
+--seal asks at a terminal; otherwise it does not wait, and new keys will usually be in no backup.`
 
 func (a *app) slotPolicy() *cobra.Command {
 	var mode, nodes, types, deletions string
 	var most, ready int
-	var seal, dryRun bool
+	var seal, backupFirst, dryRun bool
 	var replaces uint64
 	c := &cobra.Command{
 		Use:     "policy LABEL",
@@ -66,13 +73,22 @@ func (a *app) slotPolicy() *cobra.Command {
 				return err
 			}
 			body := map[string]any{}
-			for flag, v := range map[string]any{"sync": mode, "nodes": allOr(nodes), "types": allOr(types), "most": most, "seal": seal, "ready": ready, "replaces": replaces} {
+			for flag, v := range map[string]any{"sync": mode, "nodes": allOr(nodes), "types": allOr(types), "most": most, "seal": seal, "backup-first": backupFirst, "ready": ready, "replaces": replaces} {
 				if c.Flags().Changed(flag) {
-					body[cmp.Or(map[string]string{"sync": "mode", "replaces": "version"}[flag], flag)] = v
+					body[cmp.Or(map[string]string{"sync": "mode", "replaces": "version", "backup-first": "backup_first"}[flag], flag)] = v
 				}
 			}
 			if err := readDataRules(c, deletions, body); err != nil {
 				return err
+			}
+			if seal && !dryRun && !c.Flags().Changed("backup-first") && a.terminal() {
+				first, err := a.askBackupFirst(c.Context(), args[0])
+				if err != nil {
+					return err
+				}
+				if first {
+					body["backup_first"] = true
+				}
 			}
 			return a.setPolicy(c, args[0], body, dryRun)
 		},
@@ -82,6 +98,7 @@ func (a *app) slotPolicy() *cobra.Command {
 	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+strings.Join(cluster.KeyFamilies(), ", ")+"; all")
 	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once; if it lacks more, they wait for release; 0: no limit")
 	c.Flags().BoolVar(&seal, "seal", false, "make keys not extractable as soon as all participating nodes have them; cannot be undone")
+	c.Flags().BoolVar(&backupFirst, "backup-first", false, "seal a key only once a stored backup restores it")
 	c.Flags().IntVar(&ready, "ready", 0, "on how many `nodes` a key must be to count as ready; 0: on all participating nodes")
 	c.Flags().String("data", "", "`on or off`: also copy public data objects, if keys are copied automatically")
 	c.Flags().String("certificates", "", "`on or off`: also copy certificates that belong to no key, if keys are copied automatically")
@@ -89,6 +106,19 @@ func (a *app) slotPolicy() *cobra.Command {
 	c.Flags().Uint64Var(&replaces, "replaces", 0, "only change the policy if its `version` is still this one")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be copied, and change nothing")
 	return a.dataFlag(c)
+}
+
+// lastBackup is what people must know of the backup of a sealed key.
+const lastBackup = "The backup before sealing is the last one of a key: it lacks later certificates and names, and opens only with the recovery code and smart cards of that time."
+
+// askBackupFirst asks whether keys are backed up before they are sealed, unless the slot seals keys already.
+func (a *app) askBackupFirst(ctx context.Context, label string) (bool, error) {
+	p, err := get[keysync.SlotSync](ctx, a.client(), "/slots/"+segment(label)+"/sync")
+	if err != nil || p.Seal {
+		return false, err
+	}
+	fmt.Fprintln(a.err, "No backup can be created of a sealed key. "+lastBackup)
+	return a.offer("Back up each key before it is sealed?")
 }
 
 // readDataRules adds what was said of data objects, certificates and deletions to a policy.
@@ -147,12 +177,18 @@ func (a *app) setPolicy(c *cobra.Command, label string, body map[string]any, dry
 	} else {
 		err = a.client().do(c.Context(), http.MethodPut, path, body, &p)
 	}
+	if _, first := body["backup_first"]; err == nil && p.Seal && !p.BackupFirst && (first || c.Flags().Changed("seal")) {
+		fmt.Fprintln(a.err, "Warning: keys are sealed without waiting for a backup, so those that no backup contains by then will be in no backup. To wait for one, use --backup-first.")
+	}
 	return a.show(p, err, func(row func(...any)) { policyTable(p, row) })
 }
 
 func policyTable(p keysync.SlotSync, row func(...any)) {
 	row("Slot", p.Slot)
 	policyRows(p.SyncPolicy, row)
+	if p.AwaitBackup > 0 {
+		row("Not sealed yet", count(p.AwaitBackup, "key")+`, waiting for a backup: see "keyferry backup coverage"`)
+	}
 	row("Participating now", orDash(strings.Join(p.Takes, ", ")))
 	if len(p.Replicated) > 0 {
 		row("Suggestion", strings.Join(p.Replicated, ", ")+" seem to use HSMs that copy keys themselves. If so: --sync device")
@@ -183,6 +219,9 @@ func policyRows(p cluster.SyncPolicy, row func(...any)) {
 	row("Certificates", map[bool]string{true: "those without a key are copied, too", false: "those without a key are not copied"}[p.Certificates])
 	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + p.Delay().String()}[p.Deletions > 0], "other nodes keep the key"))
 	row("Sealed", map[bool]string{true: "yes: keys that all participating nodes have can never be copied again", false: "no"}[p.Seal])
+	if p.Seal {
+		row("Backed up first", map[bool]string{true: "yes. " + lastBackup, false: "no"}[p.BackupFirst])
+	}
 	row("Ready", cmp.Or(map[bool]string{true: "on " + count(p.Ready, "node")}[p.Ready > 0], "on all participating nodes"))
 }
 
@@ -198,6 +237,12 @@ func foresightTable(f keysync.Foresight, row func(...any)) {
 	}
 	if f.Sealed > 0 {
 		row(count(f.Sealed, "key")+" sealed immediately", "cannot be undone")
+	}
+	if f.SealedUnsaved > 0 {
+		row(count(f.SealedUnsaved, "key")+" sealed without a current backup", "--backup-first waits for one")
+	}
+	if f.AwaitBackup > 0 {
+		row(count(f.AwaitBackup, "key") + " sealed after a backup")
 	}
 	if len(f.Ways) > 0 {
 		row("")
@@ -236,7 +281,7 @@ a program has deleted on one node are listed with the time when the others delet
 					if k.Deletion.Undecided() {
 						state = "to be kept or deleted"
 					}
-					row(w.Slot, keyText(k.Key), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), strings.Join(k.Deletion.On, ","), state, k.Reason)
+					row(w.Slot, keyText(k.Key), k.Key.Type, fmt.Sprintf("%.16s", k.Key.Fingerprint), strings.Join(k.Deletion.On, ","), state, k.Reason+map[bool]string{true: "; once deleted, it " + k.BackedUp.Words()}[k.BackedUp.Status != ""])
 				}
 			}
 		}),
@@ -284,7 +329,9 @@ func (a *app) syncFollow() *cobra.Command {
 		Short: "Delete keys on all nodes that a program has deleted on one",
 		Long: `Delete keys on all nodes that a program has deleted on one, without waiting for the time in the
 policy of their slot. If a token has lost most of its keys at once, or its node was offline when
-the delay ended, the other nodes keep theirs until somebody runs this command.`,
+the delay ended, the other nodes keep theirs until somebody runs this command.
+
+"keyferry sync waiting" says for each key whether a backup or escrow can bring it back.`,
 		Example: "  keyferry sync follow --slot Zones --all",
 	})
 }
@@ -300,6 +347,9 @@ func (a *app) deciding(path, done string, c *cobra.Command) *cobra.Command {
 		return choice, nil
 	}, func(d keysync.Decided, row func(...any)) {
 		row(fmt.Sprintf("%s of slot %s %s %s", count(d.Keys, "key"), d.Slot, done, strings.Join(d.Nodes, ", ")))
+		for _, s := range backedup.Sentences(d.BackedUp) {
+			row(s + ".")
+		}
 	})
 	c.Flags().StringVar(&choice.Slot, "slot", "", "`label` of the slot")
 	c.Flags().StringArrayVar(&choice.Keys, "key", nil, "`label, ID or fingerprint` of a key; can be repeated")

@@ -10,6 +10,7 @@ import (
 const (
 	quiet      = 5 * time.Second // the default of Pace.Quiet
 	patience   = 12              // changes that do not end delay a backup by so many times Quiet
+	hurried    = 50              // Hurry divides Quiet by this
 	mostHourly = 20              // after so many in an hour,
 	slowed     = 5 * time.Minute // they are this far apart
 	firstRetry = time.Minute     // after one that has not helped; then twice as long each time
@@ -22,7 +23,8 @@ type Pace struct {
 	lacks          string
 	first, changed time.Time     // since the last backup began: the first change, and the last
 	retry          time.Duration // not zero if a backup was tried for lacks
-	began          []time.Time   // within the last hour
+	hurry          bool
+	began          []time.Time // within the last hour
 }
 
 // Next returns when the next backup is due, or the zero time. lacks is the result of Catalog.Lacks. A backup that has not helped is
@@ -35,13 +37,16 @@ func (p *Pace) Next(lacks string, now time.Time, most time.Duration) time.Time {
 		}
 	}
 	if lacks == "" {
-		p.first = time.Time{}
+		p.first, p.hurry = time.Time{}, false
 		return time.Time{}
 	}
 	if p.retry > 0 {
 		return p.last().Add(min(p.retry, most))
 	}
 	wait := cmp.Or(p.Quiet, quiet)
+	if p.hurry {
+		wait /= hurried
+	}
 	due := p.first.Add(min(p.changed.Sub(p.first)+wait, patience*wait))
 	if len(p.began) >= mostHourly && due.Before(p.last().Add(slowed)) {
 		return p.last().Add(slowed)
@@ -54,8 +59,11 @@ func (p *Pace) last() time.Time { return p.began[len(p.began)-1] }
 // Began notes that a backup has begun.
 func (p *Pace) Began(now time.Time) {
 	p.began = append(slices.DeleteFunc(p.began, func(t time.Time) bool { return now.Sub(t) > time.Hour }), now)
-	p.first, p.retry = time.Time{}, min(max(2*p.retry, firstRetry), 7*24*time.Hour)
+	p.first, p.hurry, p.retry = time.Time{}, false, min(max(2*p.retry, firstRetry), 7*24*time.Hour)
 }
+
+// Hurry shortens the wait for the next backup, because keys are within reach that may not be so for long.
+func (p *Pace) Hurry() { p.hurry = true }
 
 // Retry makes the next backup due without the delay that failures have caused.
 func (p *Pace) Retry() { p.lacks = "" }

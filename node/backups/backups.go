@@ -39,6 +39,7 @@ type Backups struct {
 	tried   triedKeys
 
 	catalog catalog
+	opened  map[string]time.Time // see hurryIfOpened
 
 	mu        sync.Mutex    // see target
 	reporting sync.Mutex    // an earlier report never overtakes a later one
@@ -87,6 +88,7 @@ type target struct {
 	pace     backedup.Pace
 	storing  bool      // Watch waits for a backup there
 	looking  bool      // or for a survey
+	asked    bool      // see Save
 	surveyed time.Time // when the last survey ended
 }
 

@@ -51,6 +51,7 @@ func (b *Backups) Watch(ctx context.Context) {
 func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync.WaitGroup) (next time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.hurryIfOpened(s)
 	var due []*target
 	now, automatic, next := time.Now(), true, lookEvery
 	for _, t := range b.active() {
@@ -63,14 +64,14 @@ func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync
 		}
 		at := t.pace.Next(b.catalog.get().At(t.Name).Lacks(s, b.h.Name()), now, most)
 		scheduled := b.scheduled(s, t.run, b.h.Now())
-		if !scheduled && (at.IsZero() || at.After(now)) {
+		if !scheduled && !t.asked && (at.IsZero() || at.After(now)) {
 			if !at.IsZero() {
 				next = min(next, at.Sub(now))
 			}
 			continue
 		}
 		t.pace.Began(now)
-		due, t.storing, automatic = append(due, t), true, automatic && !scheduled
+		due, t.storing, t.asked, automatic = append(due, t), true, false, automatic && !scheduled
 	}
 	if len(due) > 0 {
 		tasks.Go(func() {

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/retry"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -151,10 +152,17 @@ func (y *Decisions) Keep(ctx context.Context, actor cluster.Actor, c Choice) (De
 
 // FollowNow has the others follow at once, also where a token has lost most of its keys.
 func (y *Decisions) FollowNow(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
-	return y.decide(c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(keys, _ []string) error {
+	before := deletions(y.h.State(), c.Slot)
+	d, err := y.decide(c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(keys, _ []string) error {
 		_, err := y.h.Cluster.Apply(ctx, &cluster.ConfirmDeletions{Slot: c.Slot, Keys: keys}, actor)
 		return err
 	})
+	for _, k := range before {
+		if !k.Deletion.Certs && slices.Contains(d.Fingerprints, k.Key.Fingerprint) {
+			d.BackedUp = append(d.BackedUp, k.BackedUp)
+		}
+	}
+	return d, err
 }
 
 // deletions are the keys of a slot that were deleted on a node, and that others are about to destroy.
@@ -177,6 +185,9 @@ func deletions(s *cluster.State, label string) []WaitingKey {
 				names = coverage.KeyNames(s.Keys[label])
 			}
 			found[fp] = &WaitingKey{Key: names[fp], Nodes: []string{d.Node}, From: d.On, At: map[string]time.Time{d.Node: d.At}, Reason: d.String(), Deletion: d}
+			if !d.Certs {
+				found[fp].BackedUp = backedup.FallbackOf(s, label, fp)
+			}
 		}
 	}
 	return byName(found)

@@ -36,7 +36,7 @@ func (y *engine) obeyDue(ctx context.Context, s *cluster.State) (again time.Time
 	}
 	for label, slot := range s.Slots {
 		if slot.Sync.Seal && slot.Sync.ByItself() && y.around.Slots.IsOpen(label) {
-			if prints := sealable(s, slot, me); len(prints) > 0 {
+			if prints := dueToSeal(s, slot, sealable(s, slot, me)); len(prints) > 0 {
 				begin("seal/"+label, func() error { return y.sealHere(ctx, label, prints) })
 			}
 		}

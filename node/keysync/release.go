@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -43,6 +44,7 @@ type WaitingKey struct {
 	Reason string               `json:"reason"`         // why it waits, the same for all keys of one policy
 
 	Deletion *coverage.Deletion `json:"deletion,omitempty"` // what becomes of a key of Waiting.Deletions unless somebody keeps it
+	BackedUp backedup.Fallback  `json:"backed_up,omitzero"` // what brings such a key back; zero where only certificates are deleted
 }
 
 // Waiting lists the slots of which keys wait for a person, by label.
@@ -127,6 +129,8 @@ type Decided struct {
 	Nodes []string `json:"nodes"`
 
 	Fingerprints []string `json:"fingerprints,omitempty"` // of the keys
+
+	BackedUp []backedup.Fallback `json:"backed_up,omitempty"` // what brings back keys that are now deleted everywhere
 }
 
 // Release lets keys travel that wait for a person. They go on their way as soon as a node that holds them can send

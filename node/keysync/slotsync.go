@@ -26,6 +26,8 @@ type SlotSync struct {
 	Replicated []string `json:"seem_replicated,omitempty"` // nodes whose HSMs seem to copy keys themselves, as long as nobody has said so (ByDevice)
 
 	Objects []DataObject `json:"data_objects,omitempty"` // public ones that nodes hold, where they travel
+
+	AwaitBackup int `json:"awaiting_backup,omitempty"` // keys that are sealed once they are backed up
 }
 
 // Policy is how the keys of a slot travel.
@@ -37,6 +39,9 @@ func (y *Decisions) Policy(label string) (SlotSync, error) {
 	}
 	v := SlotSync{Slot: label, SyncPolicy: slot.Sync, Takes: coverage.TakesPart(slot), Ways: countWays(coverage.Ways(s, label, slot.Sync, y.h.Now())), Objects: dataObjects(s, slot), Replicated: coverage.SeemReplicated(s, slot)}
 	v.Mode = cmp.Or(v.Mode, cluster.ByHand)
+	if v.BackupFirst {
+		_, v.AwaitBackup, _ = countSealing(s, label, slot.Sync)
+	}
 	return v, nil
 }
 
@@ -70,7 +75,7 @@ func (y *Decisions) settable(label string, p cluster.SyncPolicy) (cluster.SyncPo
 	if !ok {
 		return p, noSlot(label)
 	}
-	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
+	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal, BackupFirst: p.BackupFirst, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
 	if err := cluster.CheckSync(p); err != nil {
 		return p, acts.Refuse("%w", err)
 	}
@@ -116,6 +121,9 @@ type Foresight struct {
 	Sealed  int                       `json:"sealed"` // keys that can leave no node any more as soon as this holds
 	Ways    []ForeseenWay             `json:"ways"`   // what changes first; at most maxForeseen
 	More    int                       `json:"more"`   // that are not listed
+
+	SealedUnsaved int `json:"sealed_without_backup,omitempty"` // of Sealed: no stored backup restores them as they are
+	AwaitBackup   int `json:"awaiting_backup,omitempty"`       // keys that would be sealed once they are backed up
 }
 
 // ForeseenWay is a key that a node lacks, and what would become of that.
@@ -149,7 +157,8 @@ func foresee(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time
 	slot := s.Slots[label]
 	f := Foresight{Slot: label, Policy: p, Version: slot.Sync.Version, Ways: []ForeseenWay{}}
 	before, after := allWays(s, label, slot.Sync, now), allWays(s, label, p, now)
-	f.Now, f.Then, f.Sealed = countWays(before), countWays(after), sealedThen(s, label, p)
+	f.Now, f.Then = countWays(before), countWays(after)
+	f.Sealed, f.AwaitBackup, f.SealedUnsaved = countSealing(s, label, p)
 	was := make(map[cluster.Pair]coverage.WayState, len(before))
 	for _, w := range before {
 		was[cluster.Pair{Key: w.Key, Node: w.Node}] = w.State
@@ -198,20 +207,4 @@ func allWays(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time
 		}
 	}
 	return list
-}
-
-// sealedThen counts the keys that nodes would seal as soon as the policy holds.
-func sealedThen(s *cluster.State, label string, p cluster.SyncPolicy) int {
-	slot := s.Slots[label]
-	slot.Sync = p
-	if !p.Seal {
-		return 0
-	}
-	sealed := map[string]bool{}
-	for node := range slot.Seats {
-		for _, fp := range sealable(s, slot, node) {
-			sealed[fp] = true
-		}
-	}
-	return len(sealed)
 }

@@ -59,7 +59,7 @@ type cardRound struct {
 }
 
 // askCards begins to open the backup key of a backup.
-func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backedUp, code *backup.Code, until time.Time, packages []*syncpkg.Package) (*cardRound, error) {
+func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backedUp, code *backup.Code, until time.Time, packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	admin, err := rs.around.Admin()
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backedU
 			names[i] = cmp.Or(names[i], name)
 		}
 	}
-	round, err := card.Collect(ctx, admin, b.lock, card.Request{Cluster: s.Cluster.Name, Node: rs.h.Name(), By: actor.String(), Until: until,
+	round, err := card.Collect(ctx, admin, b.lock, card.Request{Cluster: s.Cluster.Name, Node: rs.h.Name(), By: actor.String(), Until: until, Drill: drill,
 		Backup: &card.Backup{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created}})
 	if err != nil {
 		return nil, err

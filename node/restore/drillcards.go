@@ -62,7 +62,7 @@ func (rs *Restores) askDrillCards(ctx context.Context, p preparedDrill, code *ba
 	m, now := p.backup.file.Manifest, rs.h.Now().UTC()
 	d := cardDrill{preparedDrill: p, view: Opened{ID: p.id, Until: now.Add(restoreWaits), Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Slots: []Slot{}}}
 	var err error
-	if d.cards, err = rs.askCards(ctx, p.actor, p.backup, code, d.view.Until, []*syncpkg.Package{}); err != nil {
+	if d.cards, err = rs.askCards(ctx, p.actor, p.backup, code, d.view.Until, []*syncpkg.Package{}, true); err != nil {
 		return nil, err
 	}
 	rs.cardDrills.put(d)

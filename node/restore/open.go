@@ -66,7 +66,7 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 	}
 	if err := rs.recordOpening(ctx, actor, m, ready, func() (err error) {
 		if len(ready) > 0 && m.Level == backup.LevelCards {
-			if r.cards, err = rs.askCards(ctx, actor, b, code, r.view.Until, ready); err == nil {
+			if r.cards, err = rs.askCards(ctx, actor, b, code, r.view.Until, ready, false); err == nil {
 				r.view.Cards = r.cards.view()
 			}
 			return err

@@ -86,7 +86,7 @@ func (s *Signing) chosen(c cluster.SigningClient, slot, name string) (cluster.He
 		}
 		slices.Sort(which)
 		return cluster.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send a fingerprint instead (%s)", len(keys), c.Slot, acts.Clipped(name), strings.Join(which, ", "))
-	case len(c.Keys) > 0 && !slices.ContainsFunc(namesOf(keys[0]), func(name string) bool { return slices.Contains(c.Keys, name) }):
+	case !hasKey(c, keys[0]):
 		return cluster.Held{}, fail(403, "key_denied", "the signing client %s may not use the key %q", c.Name, acts.Clipped(name))
 	}
 	kind := state.KeyKind(c.Slot, keys[0].Fingerprint)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -32,6 +33,8 @@ type Leaving struct {
 	Delete string             `json:"delete"`          // how to delete the token, for people
 
 	Same []string `json:"same_token,omitempty"` // other nodes that see the token, and go on using it
+
+	BackedUp []backedup.Fallback `json:"backed_up,omitempty"` // what brings back the keys in Alone
 }
 
 // Leaving tells what ends with a slot when it is removed from this node.
@@ -67,6 +70,11 @@ func leavingOf(state *cluster.State, me string, rec seatRecord) Leaving {
 			return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 		})
 	}
+	var alone []string
+	for _, k := range l.Alone {
+		alone = append(alone, k.Fingerprint)
+	}
+	l.BackedUp = backedup.Fallbacks(state, rec.Slot, alone, "")
 	return l
 }
 
@@ -108,6 +116,10 @@ func (l Leaving) Losses() (list []string) {
 	}
 	return list
 }
+
+// Fallbacks says what brings back the keys that no other node has, if the token is lost. It is no part of the act: a backup in the
+// meantime must not void an approval.
+func (l Leaving) Fallbacks() []string { return backedup.Sentences(l.BackedUp) }
 
 // WayBack says how the token gets into a slot again, and how it is deleted.
 func (l Leaving) WayBack() string {
@@ -168,7 +180,7 @@ func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, c
 	}
 	losses := l.Losses()
 	var u acts.Unconfirmed
-	u.Unless(confirmed || len(losses) == 0, "confirm", fmt.Sprintf("Slot %s was not removed from %s, because of what is lost with it. %s", label, l.Node, strings.Join(losses, ". ")))
+	u.Unless(confirmed || len(losses) == 0, "confirm", fmt.Sprintf("Slot %s was not removed from %s, because of what is lost with it. %s", label, l.Node, strings.Join(slices.Concat(losses, l.Fallbacks()), ". ")))
 	if err := u.Refusal(); err != nil {
 		return l, err
 	}

@@ -134,7 +134,7 @@ var actWords = map[string]string{
 	"key.postponed":     "Deletion postponed",
 	"keys.keep":         "Deleted keys kept",
 	"deletions.confirm": "Deletions confirmed",
-	"key.accept":        "Key accepted as missing on other nodes",
+	"key.accept":        "Key accepted as staying in its HSM",
 	"key.report-again":  "Key reported as missing again",
 	"key.destroy":       "Destruction of a key ordered",
 	"key.destroyed":     "Key destroyed on a node as ordered",

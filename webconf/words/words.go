@@ -89,7 +89,9 @@ func TravelWords(p cluster.SyncPolicy) string {
 	if p.Deletions > 0 {
 		words = append(words, p.DeletionWords())
 	}
-	if p.Seal {
+	if p.BackupFirst {
+		words = append(words, "sealed once all nodes have them and they are backed up")
+	} else if p.Seal {
 		words = append(words, "sealed once all nodes have them")
 	}
 	if p.Ready > 0 {

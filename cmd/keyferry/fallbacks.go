@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// Commands that remove keys say what brings them back. They ask before they act, because the cluster forgets a key that is gone. An
+// error leaves the answer empty: the act itself reports what is wrong.
+
+// keyDetails is a key as the daemon describes it.
+type keyDetails struct {
+	coverage.KeyDetails
+	BackedUp backedup.Fallback `json:"backed_up,omitzero"`
+	Sealing  string            `json:"sealing,omitempty"`
+	Clients  []string          `json:"signing_clients,omitempty"`
+}
+
+// nodeLosses is what is lost with a node.
+type nodeLosses struct {
+	coverage.Losses
+	BackedUp []backedup.Fallback `json:"backed_up,omitempty"`
+}
+
+func (a *app) keyBefore(ctx context.Context, slot, key string) keyDetails {
+	d, _ := get[keyDetails](ctx, a.client(), keyPath(slot, key))
+	return d
+}
+
+func (a *app) lossesBefore(ctx context.Context, node string) nodeLosses {
+	l, _ := get[nodeLosses](ctx, a.client(), "/cluster/nodes/"+segment(node)+"/losses")
+	return l
+}
+
+// destruction returns the sentences about what destroying the key means, each after a space.
+func (d keyDetails) destruction() (text string) {
+	if d.BackedUp.Status == "" {
+		return ""
+	}
+	text = " The key " + d.BackedUp.Words() + "."
+	if d.BackedUp.Backup.File != "" {
+		text += " Backups of a destroyed key may be deleted automatically: to keep this way back, copy that file."
+	}
+	if len(d.Clients) > 0 {
+		text += " Signing clients that lose the key: " + strings.Join(d.Clients, ", ") + "."
+	}
+	return printable(text)
+}
+
+func printFallbacks(to io.Writer, list []backedup.Fallback) {
+	for _, s := range backedup.Sentences(list) {
+		fmt.Fprintln(to, printable(s)+".")
+	}
+}
+
+// backupRows shows the newest backup of a key.
+func backupRows(k backedup.Key, row func(...any)) {
+	if k.Status == "" { // the daemon is older
+		return
+	}
+	row("Backup", strings.ToLower(words.BackedUpMark(k.Status).Word))
+	if b := k.Backup; b.File != "" {
+		row("Newest backup", storedWords(b)+", created "+ago(b.Created)+map[bool]string{true: "; it is lost if " + b.Node + " is lost"}[b.Local])
+	}
+	if k.Cause != "" {
+		row("", words.BackupCause(k.Cause)+words.BackupAdvice(k.Cause))
+	}
+}

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+)
+
+// TestOffersByCommand closes a slot, seals it and removes its keys, in a script and at a terminal.
+func TestOffersByCommand(t *testing.T) {
+	dir := t.TempDir()
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config, int) {})
+	n.start()
+	n.must("", "init", "--name", "pki")
+	n.must(caCode+"\n", "slots", "create", "ca", "--mode", "manual")
+	terminal, person := newTerminal(t)
+	says := func(in io.Reader, works bool, words string, args ...string) {
+		t.Helper()
+		var out bytes.Buffer
+		err := newApp(in, &out, &out).run(t.Context(), append(args, "--socket", n.socket))
+		if err != nil {
+			out.WriteString(err.Error())
+		}
+		if (err == nil) != works || !strings.Contains(out.String(), words) {
+			t.Errorf("%v: %v, and it does not say %q:\n%s", args, err, words, &out)
+		}
+	}
+	typing := func(text string) io.Reader {
+		if _, err := person.WriteString(text); err != nil {
+			t.Fatal(err)
+		}
+		return terminal
+	}
+	script := strings.NewReader("")
+
+	n.must("", "keys", "create", "ca", "--label", "root")
+	says(script, false, "cannot be restored from a stored backup or from escrow", "keys", "destroy", "ca", "root")
+	says(script, false, "is still active", "slots", "deactivate", "ca", "--backup")
+	says(script, true, "Warning: There is no current backup of the key root. Backups need the recovery code", "slots", "deactivate", "ca")
+	n.must(caCode+"\n", "slots", "activate", "ca")
+	in, typed := io.Pipe()
+	if err := newApp(in, &paper{typed: typed}, io.Discard).run(t.Context(), []string{"--socket", n.socket, "backup", "code"}); err != nil {
+		t.Fatal(err)
+	}
+	n.wait("the first backup", func() bool { return strings.Contains(n.must("", "keys", "show", "ca", "root"), "Newest backup") })
+
+	n.must("", "keys", "create", "ca", "--label", "next")
+	says(typing("\n"), true, "down", "slots", "deactivate", "ca") // on a slow machine, the automatic backup comes first
+	n.wait("the backup before closing", func() bool {
+		return strings.Contains(n.must("", "keys", "show", "ca", "next"), "lost if node1 is lost")
+	})
+	says(script, true, `"status": "local"`, "keys", "show", "ca", "next", "-o", "json")
+	n.must(caCode+"\n", "slots", "activate", "ca")
+
+	says(script, false, "switch sealing on", "slots", "policy", "ca", "--backup-first")
+	says(script, true, "will be in no backup", "slots", "policy", "ca", "--sync", "automatic", "--seal")
+	n.must("", "slots", "policy", "ca", "--seal=false")
+	says(typing("y\n"), true, `"backup_first": true`, "slots", "policy", "ca", "--seal", "-o", "json")
+	n.must("", "slots", "policy", "ca", "--seal=false")
+
+	says(script, true, "only if you copy that file", "cluster", "losses", "node1")
+	says(script, false, "can be restored from the backup", "keys", "remove", "ca", "root", "--confirm", "root")
+	says(script, true, "may be deleted automatically", "keys", "destroy", "ca", "root", "--confirm", "root")
+}

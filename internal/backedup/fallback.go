@@ -1,0 +1,135 @@
+package backedup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// A Fallback is what brings a key back once no token has it. Confirmations that remove a key show it.
+type Fallback struct {
+	Key
+	Escrow  bool `json:"in_escrow"`         // and a node that remains has the master escrow key
+	Leaving bool `json:"leaving,omitempty"` // Backup is on the machine of the node that is being removed
+}
+
+// FallbackOf returns the fallback of one key.
+func FallbackOf(s *cluster.State, slot, fingerprint string) Fallback {
+	return Fallbacks(s, slot, []string{fingerprint}, "")[0]
+}
+
+// Fallbacks returns the fallbacks of some keys of a slot. leaving is a node that is being removed, or empty.
+func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving string) (list []Fallback) {
+	all := newJudge(s, slot)
+	rest := all
+	rest.files = slices.DeleteFunc(slices.Clone(all.files), func(f reported) bool { return f.Local && f.node == leaving })
+	for _, fp := range fingerprints {
+		f := Fallback{Key: rest.key(fp), Escrow: recoverable(s, fp, leaving)}
+		if f.Backup.File == "" && leaving != "" {
+			f.Key = all.key(fp)
+			f.Leaving = f.Backup.File != ""
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// OnlyOn returns the fallbacks of the keys that are lost with a node.
+func OnlyOn(s *cluster.State, node string) (list []Fallback) {
+	for label, slot := range inOrder(s.Slots) {
+		var alone []string
+		same := coverage.SameTokens(slot)
+		for fp, h := range inOrder(s.Keys[label][node].Keys) {
+			if _, destroyed := s.Destruction(label, fp); !destroyed && len(same.Sharers(s.Keys[label], node, h)) == 0 {
+				alone = append(alone, fp)
+			}
+		}
+		list = append(list, Fallbacks(s, label, alone, node)...)
+	}
+	return list
+}
+
+// recoverable reports whether a key is in escrow, and a node other than leaving has the master key that opens it.
+func recoverable(s *cluster.State, fingerprint, leaving string) bool {
+	e, kept := s.Escrow.Keys[fingerprint]
+	if !kept {
+		return false
+	}
+	for node, inventory := range s.Keys[s.Escrow.Masters[e.Master].Slot] {
+		if _, has := inventory.Keys[e.Master]; has && node != leaving {
+			return true
+		}
+	}
+	return false
+}
+
+// Name returns the label of the key, or else its ID.
+func (k Key) Name() string { return cmp.Or(k.Label, "ID "+k.ID) }
+
+// Words continues a sentence that begins with one key or several.
+func (f Fallback) Words() string {
+	const unknown = " (which keys the backups contain is not known until all nodes are upgraded)"
+	b := f.Backup
+	switch {
+	case b.File != "":
+	case f.Escrow && f.Status == Unknown:
+		return "can be recovered from escrow" + unknown
+	case f.Escrow:
+		return "can be recovered from escrow, but not from a stored backup"
+	case f.Status == Unknown:
+		return "cannot be recovered from escrow, and may be in no backup" + unknown
+	default:
+		return "cannot be restored from a stored backup or from escrow"
+	}
+	text := "can be restored"
+	if f.Escrow {
+		text = "can be recovered from escrow, or restored"
+	}
+	if !f.Restorable() {
+		text += " with earlier names or certificates"
+	}
+	text += fmt.Sprintf(" from the backup %s (destination %s of %s, created %s)", b.File, b.Target, b.Node, b.Created.UTC().Format("2006-01-02 15:04 UTC"))
+	switch {
+	case f.Leaving:
+		text += ", but only if you copy that file from the machine of " + b.Node
+	case b.Local:
+		text += ", which is lost if " + b.Node + " is lost"
+	}
+	return text
+}
+
+// Sentences describes fallbacks, in one sentence without a full stop for all keys that have the same.
+func Sentences(list []Fallback) (sentences []string) {
+	var order []string
+	keys := map[string][]Key{}
+	for _, f := range list {
+		words := f.Words()
+		if keys[words] == nil {
+			order = append(order, words)
+		}
+		keys[words] = append(keys[words], f.Key)
+	}
+	for _, words := range order {
+		sentences = append(sentences, "The "+Named(keys[words])+" "+words)
+	}
+	return sentences
+}
+
+// Named names the first of some keys: "key a", or "keys a and b".
+func Named(keys []Key) string {
+	const most = 10
+	var names []string
+	for _, k := range keys[:min(len(keys), most)] {
+		names = append(names, k.Name())
+	}
+	if len(keys) == 1 {
+		return "key " + names[0]
+	}
+	if more := len(keys) - most; more > 0 {
+		names = append(names, fmt.Sprintf("%d more", more))
+	}
+	return "keys " + coverage.ListOf(names)
+}

@@ -1,0 +1,121 @@
+package backups
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// Keys are backed up only while their slot is open, and people open some slots for moments only.
+
+// Unsaved are the keys of a slot that need a backup of this node before the slot is closed.
+type Unsaved struct {
+	Keys   []backedup.Key `json:"keys"`
+	NoCode bool           `json:"no_recovery_code"` // no backup is possible until somebody has created or entered the recovery code
+}
+
+// String is a sentence without a full stop that names the keys; empty if there are none.
+func (u Unsaved) String() string {
+	if len(u.Keys) == 0 {
+		return ""
+	}
+	where := ""
+	if slices.ContainsFunc(u.Keys, backedup.Key.Restorable) {
+		where = " on another machine"
+	}
+	return "There is no current backup" + where + " of the " + backedup.Named(u.Keys)
+}
+
+// Unsaved returns the keys of a slot that a backup of this node would protect better than they are now.
+func (b *Backups) Unsaved(slot string) Unsaved {
+	s := b.h.State()
+	remote := slices.ContainsFunc(b.Runs(), func(r cluster.BackupRun) bool { return !r.Local })
+	return Unsaved{append([]backedup.Key{}, b.verified().Unsaved(s, b.h.Name(), slot, remote)...), !backedup.Possible(s)}
+}
+
+// Save returns once no key of a slot is Unsaved. It only brings forward the backup that the node would create automatically, and hands
+// out nothing, so everybody who may close the slot may ask for it.
+func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) error {
+	if err := cluster.Authorize(b.h.State(), actor, b.h.Name(), cluster.MayActivate, slot); err != nil {
+		return acts.Refusing(err)
+	}
+	asked := map[*target]bool{}
+	for ended := false; ; {
+		u := b.Unsaved(slot)
+		if len(u.Keys) == 0 {
+			return nil
+		}
+		if _, err := b.around.Slots.Token(slot); err != nil {
+			return err
+		}
+		switch {
+		case u.NoCode:
+			return acts.Refuse("no backup can be created until a security officer has created or entered the recovery code, under Backups or with \"keyferry backup code\"")
+		case ended:
+			return acts.Refuse("%s. %s", b.failures(), u)
+		}
+		if ended = b.ask(asked); ended {
+			continue
+		}
+		select {
+		case <-time.After(lookMost / 2):
+		case <-ctx.Done():
+			return acts.Refuse("the backup is not stored yet. %s", u)
+		}
+	}
+}
+
+// ask has Watch start one backup at each target, after the one that may be under way there. It reports whether all have ended.
+func (b *Backups) ask(asked map[*target]bool) (ended bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	ended = true
+	for _, t := range b.active() {
+		if !asked[t] && !t.storing {
+			asked[t], t.asked = true, true
+			select {
+			case b.wake <- struct{}{}:
+			default:
+			}
+		}
+		ended = ended && !t.asked && !t.storing
+	}
+	return ended
+}
+
+// failures says why the last backup has not helped.
+func (b *Backups) failures() string {
+	var list []string
+	for _, r := range b.Runs() {
+		if r.Error != "" {
+			list = append(list, fmt.Sprintf("the backup failed in %s: %s", r.Target, r.Error))
+		} else if r.Unlisted != "" {
+			list = append(list, fmt.Sprintf("the backup cannot be verified in %s: %s", r.Target, r.Unlisted))
+		}
+	}
+	if len(list) == 0 {
+		return "the backup has left keys out (\"keyferry backup now\" says why)"
+	}
+	return strings.Join(list, "; ")
+}
+
+// hurryIfOpened shortens the wait for the next backup when people have opened a slot of this node. The caller holds b.mu.
+func (b *Backups) hurryIfOpened(s *cluster.State) {
+	opened := map[string]time.Time{}
+	for label, slot := range s.Slots {
+		if seat := slot.Seats[b.h.Name()]; seat.State == cluster.Active && seat.Mode != cluster.Generated {
+			if opened[label] = seat.Opened; !seat.Opened.Equal(b.opened[label]) {
+				for _, t := range b.targets {
+					t.pace.Hurry()
+				}
+			}
+		}
+	}
+	b.opened = opened
+}

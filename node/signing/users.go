@@ -1,0 +1,29 @@
+package signing
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// ClientsOf returns the names of the signing clients that may use a key, in order.
+func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names []string) {
+	h, err := coverage.HeldIn(s, slot, fingerprint)
+	if err != nil || h.Class != cluster.PrivateKey {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
+		if c := s.SigningClients[name]; c.Slot == slot && now.Before(c.Until) && hasKey(c, h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// hasKey reports whether a key is among those to which a client is limited, if it is.
+func hasKey(c cluster.SigningClient, h cluster.Held) bool {
+	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
+}

@@ -1,0 +1,168 @@
+package webconf
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// firstBackup creates the recovery code, and waits for the scheduled backup that follows it.
+func (a *appliance) firstBackup(t *testing.T) {
+	t.Helper()
+	code, err := a.Backups.NewCode(root, false)
+	if err == nil {
+		err = a.Backups.ConfirmCode(t.Context(), root, code)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the first backup", func() bool {
+		runs := a.State().Backup.Runs[a.Name()]
+		return len(runs) > 0 && !runs[0].Good.IsZero()
+	})
+}
+
+// verdictOn waits until a key of the slot ca has a status.
+func (a *appliance) verdictOn(t *testing.T, label string, want backedup.Status) (k backedup.Key) {
+	t.Helper()
+	eventually(t, label+" is "+string(want), func() bool {
+		for _, k = range backedup.OfSlot(a.State(), "ca") {
+			if k.Label == label {
+				return k.Status == want
+			}
+		}
+		return false
+	})
+	return k
+}
+
+// TestBackupOffers follows keys through the pages that close their slot, remove them and accept them. No backup follows a change here.
+func TestBackupOffers(t *testing.T) {
+	t.Parallel()
+	nas := filepath.Join(t.TempDir(), "nas")
+	if err := os.Mkdir(nas, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	a := newCluster(t, 1, func(c *node.Config) {
+		c.Backups, c.BackupQuiet = []backups.Target{{Name: "nas", Directory: nas}}, 1000*time.Hour
+	})[0]
+	a.administrator(t)
+	alice, uma := a.loggedIn(t), a.colleague(t, "uma", cluster.RoleGrant{Role: cluster.CryptoUser})
+	a.slot(t, "ca", cluster.Manual)
+	app, fixed := a.application(t, "ca"), ecKey("fixed")
+	fixed.Extractable = false
+	generate(t, app, ecKey("root"), fixed)
+	first, stays := a.verdictOn(t, "root", backedup.Missing), a.verdictOn(t, "fixed", backedup.Missing)
+	activate := func() {
+		t.Helper()
+		if err := a.Slots.Activate(t.Context(), root, "ca", []byte(testCode)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, "In no backup", "no recovery code yet")
+	alice.get(paths.Destroy("ca", first.Fingerprint)).wants(t, http.StatusOK, "This cannot be undone", "cannot be restored from a stored backup or from escrow")
+	uma.get("/slots/ca").wants(t, http.StatusOK, "There is no current backup of the key root.", "created or entered the recovery code")
+	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "is still active", "recovery code")
+	uma.follow(uma.post("/slots/ca/deactivate")).wants(t, http.StatusOK, "has been deactivated", "There is no current backup of the key root.")
+
+	a.firstBackup(t)
+	eventually(t, "the slot is reported closed", func() bool { return backedup.OfKey(a.State(), "ca", first.Fingerprint).Cause == backedup.Closed })
+	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, "Its slot is closed", "Activate the slot")
+	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "already closed")
+	activate()
+	uma.get("/slots/ca").wants(t, http.StatusOK, "Back up first, then deactivate", "Deactivate without a backup")
+	if err := os.Rename(nas, nas+".away"); err != nil {
+		t.Fatal(err)
+	}
+	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "is still active", "failed in nas")
+	if !a.Slots.IsOpen("ca") {
+		t.Fatal("the slot was closed although its backup failed")
+	}
+	if err := os.Rename(nas+".away", nas); err != nil {
+		t.Fatal(err)
+	}
+	generate(t, app, ecKey("fresh")) // which the node may not have listed yet
+	uma.post("/backups").wants(t, http.StatusForbidden)
+	uma.follow(uma.post("/slots/ca/deactivate", "backup", "yes")).wants(t, http.StatusOK, "The backup is stored", "has been deactivated")
+	a.verdictOn(t, "fresh", backedup.Local)
+	file := a.verdictOn(t, "root", backedup.Local).Backup.File
+
+	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, file, "stored in nas", "is lost with it")
+	destroy := alice.get(paths.Destroy("ca", first.Fingerprint))
+	if destroy.wants(t, http.StatusOK, "can be restored from the backup "+file, "may be deleted automatically"); strings.Contains(destroy.body, "cannot be undone") {
+		t.Error("a key with a backup is said to be gone for good")
+	}
+	alice.post("/slots/ca/remove").wants(t, http.StatusUnprocessableEntity, "The keys fresh and root can be restored from the backup "+file, "The key fixed cannot be restored")
+	alice.get("/cluster/replace/node1").wants(t, http.StatusOK, "only if you copy that file from the machine of node1")
+
+	path := paths.Key("ca", stays.Fingerprint)
+	alice.get(path).wants(t, http.StatusOK, "No backup restores this key", "Accept key")
+	alice.follow(alice.post(path+"/accept", "reason", "cloned by the HSM")).wants(t, http.StatusOK, "Accepted without a current backup")
+	if !slices.ContainsFunc(a.State().Audit, func(e cluster.Entry) bool { return strings.Contains(e.Detail, "no backup restores it: cloned") }) {
+		t.Error("the audit log does not say that no backup restores the key")
+	}
+}
+
+// TestSealAfterBackup: a slot that people open is backed up without the usual wait, and its keys are sealed only then.
+func TestSealAfterBackup(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2, func(c *node.Config) { c.BackupQuiet = time.Minute })
+	a := nodes[0]
+	a.administrator(t)
+	alice := a.loggedIn(t)
+	for _, n := range nodes {
+		n.slot(t, "ca", cluster.Manual)
+	}
+	form := []string{"sync", "automatic", "type", "EC", "seal", "yes", "backup_first", "yes"}
+	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "are they backed up first?")
+	alice.post("/slots/ca/sync", form...).wants(t, http.StatusOK, "is the last one of a key", "No key is sealed until")
+	alice.post("/slots/ca/sync", append(form, "step", "set", "confirm", "ca")...).wants(t, http.StatusSeeOther)
+	generate(t, a.application(t, "ca"), ecKey("root"))
+	fp := a.verdictOn(t, "root", backedup.Missing).Fingerprint
+	eventually(t, "both nodes have the key, and it waits", func() bool {
+		p, _ := a.Sync.Policy("ca")
+		return p.AwaitBackup == 1
+	})
+	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "1 key is not sealed yet")
+	alice.get(paths.Key("ca", fp)).wants(t, http.StatusOK, "Not yet: it waits for a backup")
+	alice.post("/slots/ca/sync", append(form[:6:6], "step", "set")...).wants(t, http.StatusUnprocessableEntity, "1 existing key is sealed without a current backup", "type the label")
+
+	for _, n := range nodes {
+		if err := n.Slots.Deactivate(t.Context(), root, "ca"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, n := range nodes {
+		eventually(t, "the slot is reported closed", func() bool { return n.State().Slots["ca"].Seats[n.Name()].State != cluster.Active })
+	}
+	a.firstBackup(t)
+	opened := time.Now()
+	if err := a.Slots.Activate(t.Context(), root, "ca", []byte(testCode)); err != nil {
+		t.Fatal(err)
+	}
+	a.verdictOn(t, "root", backedup.Local)
+	if waited := time.Since(opened); waited >= time.Minute {
+		t.Errorf("the backup followed the activation after %v", waited)
+	}
+	if err := nodes[1].Slots.Activate(t.Context(), root, "ca", []byte(testCode)); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "both nodes have sealed the key", func() bool {
+		held := a.State().Keys["ca"]
+		return held["node1"].Keys[fp].Obstacle != "" && held["node2"].Keys[fp].Obstacle != ""
+	})
+	if k := backedup.OfKey(a.State(), "ca", fp); !k.Restorable() {
+		t.Errorf("the sealed key is %s", k.Status)
+	}
+}
