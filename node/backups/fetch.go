@@ -34,7 +34,7 @@ func named(name string) bool {
 // checkFileName refuses the name of anything else than a file that List may have found.
 func checkFileName(name string) error {
 	if !named(name) || strings.ContainsAny(name, "/\\\x00") {
-		return fmt.Errorf("%.100q is not the name of a backup: \"keyferry backup list\" shows the stored ones", name)
+		return fmt.Errorf("%.100q is no name of a backup: \"keyferry backup list\" shows the stored ones", name)
 	}
 	return nil
 }
