@@ -30,7 +30,7 @@ type keyView struct {
 
 // Acceptable reports whether a person can accept that the key stays in its HSM.
 func (v keyView) Acceptable() bool {
-	return v.Key.Stuck() || v.BackedUp.Cause == backedup.Stays && !v.Key.Leaves()
+	return v.Key.Stuck() || len(v.Details.Copies) > 0 && v.BackedUp.Cause == backedup.Stays && !v.Key.Leaves()
 }
 
 // theKey is the slot and the fingerprint that the address names.
