@@ -89,7 +89,8 @@ soak: deps-test ## faults at random: histories of many clients, changes to token
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHistories$$' -timeout 50h ./cluster
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestOnlyWhatIsNamed$$' -timeout 50h ./hsm
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -timeout 50h ./node
-	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/reconcile/model
+	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/reconcile/model ./internal/backedup
+	KEYFERRY_SOAK=$(or $(BACKUPS),50) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestBackupHistories$$' -v -timeout 50h ./cmd/keyferry
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry
 
 java-keys: deps-test ## Java creates KEYS (default 200) RSA and EC keys on three nodes that sign meanwhile; each must work on each node

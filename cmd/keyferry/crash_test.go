@@ -176,6 +176,11 @@ func (p *daemonProcess) stop() {
 	}
 }
 
+func (p *daemonProcess) kill() {
+	p.cmd.Process.Kill()
+	<-p.done
+}
+
 func waitGone(t testing.TB, pid int) {
 	t.Helper()
 	await.Until(t, 30*time.Second, fmt.Sprintf("process %d ends", pid), func() bool { return syscall.Kill(pid, 0) != nil })

@@ -1,0 +1,239 @@
+package backedup
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// A world stands in for nodes and their destinations. It knows what each file really contains, apart from what the catalogs say.
+type world struct {
+	s     *cluster.State
+	now   time.Time // of the cluster
+	nodes map[string]*machine
+	truth
+	files int
+}
+
+// truth counts the changes that a restore must not undo.
+type truth struct {
+	secrets, guards int
+	codes           map[string]int // by node
+}
+
+type machine struct {
+	name    string
+	skew    time.Duration // of its clock
+	offline bool
+	catalog Catalog
+	places  []*place
+}
+
+type place struct {
+	name          string
+	local, broken bool
+	files         map[string]content
+}
+
+// content is what a restore from a file would give.
+type content struct {
+	opens                  bool
+	secrets, guards, codes int
+	keys                   map[slotKey]string // Held.Stored
+}
+
+type slotKey struct{ slot, fp string }
+
+var slotNames = []string{"root", "issuing"}
+
+// newWorld has two nodes. Both store backups on their own disks, and the first on a server, too.
+func newWorld() *world {
+	w := &world{now: time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC), nodes: map[string]*machine{}, truth: truth{codes: map[string]int{}}}
+	w.s = &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{},
+		Policies: map[string]cluster.Policy{}, Destroyed: map[string]cluster.Destruction{}, Accepted: map[string]cluster.Acceptance{}}
+	w.s.Backup = cluster.Backup{Runs: map[string][]cluster.BackupRun{}, Keys: map[string]cluster.BackedUp{}}
+	for _, slot := range slotNames {
+		w.s.Slots[slot], w.s.Keys[slot] = cluster.Slot{Label: slot, Seats: map[string]cluster.Seat{}}, map[string]cluster.Inventory{}
+	}
+	for _, name := range []string{"node1", "node2"} {
+		w.s.Nodes[name] = cluster.Node{Name: name, Protocol: Protocol}
+		w.nodes[name] = &machine{name: name, places: []*place{{name: "local", local: true, files: map[string]content{}}}}
+		for _, slot := range slotNames {
+			w.s.Slots[slot].Seats[name] = cluster.Seat{Node: name, Mode: cluster.Generated, State: cluster.Active}
+			w.s.Keys[slot][name] = cluster.Inventory{Keys: map[string]cluster.Held{}}
+		}
+	}
+	w.nodes["node1"].places = append(w.nodes["node1"].places, &place{name: "nas", files: map[string]content{}})
+	w.newRecoveryCode()
+	return w
+}
+
+func (w *world) tick() {
+	w.s.Index++
+	w.now = w.now.Add(time.Minute)
+}
+
+func (w *world) newRecoveryCode() {
+	w.secrets++
+	w.s.Backup.Code.Public, w.s.Backup.Code.Lock = fmt.Appendf(nil, "code %d", w.secrets), fmt.Appendf(nil, `{"lock":%d}`, w.secrets)
+	w.confirmOwner()
+}
+
+func (w *world) confirmOwner() { w.s.Backup.Code.Owner = cluster.CertificateHash(w.s.Cluster.Owner) }
+
+func (w *world) open(slot, node string) bool {
+	return !w.nodes[node].offline && w.s.Slots[slot].Seats[node].State == cluster.Active
+}
+
+func (w *world) seat(slot, node string, change func(*cluster.Seat)) {
+	seat := w.s.Slots[slot].Seats[node]
+	change(&seat)
+	w.s.Slots[slot].Seats[node] = seat
+}
+
+// put creates a key on a node, or gives it another certificate.
+func (w *world) put(slot, node, fp, obstacle string) {
+	w.tick()
+	h, old := w.s.Keys[slot][node].Keys[fp]
+	if old {
+		h.StoredSince = w.now
+	} else {
+		h = cluster.Held{Fingerprint: fp, Label: fp, Obstacle: obstacle, Since: w.now}
+	}
+	h.Stored = fmt.Sprint(w.s.Index)
+	w.s.Keys[slot][node].Keys[fp] = h
+}
+
+// remove deletes a key everywhere: by a person's order, or because a program has deleted it.
+func (w *world) remove(k slotKey, ordered bool) {
+	d := cluster.Destruction{Slot: k.slot, Key: cluster.Held{Fingerprint: k.fp}}
+	if !ordered {
+		d.DeletedOn = "node1"
+	}
+	w.s.Destroyed[d.Name()] = d
+	w.guards++
+	for _, inventory := range w.s.Keys[k.slot] {
+		delete(inventory.Keys, k.fp)
+	}
+}
+
+// latest returns each key as it was changed last.
+func (w *world) latest() map[slotKey]cluster.Held {
+	keys := map[slotKey]cluster.Held{}
+	for slot, nodes := range w.s.Keys {
+		for _, inventory := range nodes {
+			for fp, h := range inventory.Keys {
+				if old, seen := keys[slotKey{slot, fp}]; !seen || h.StoredSince.After(old.StoredSince) {
+					keys[slotKey{slot, fp}] = h
+				}
+			}
+		}
+	}
+	return keys
+}
+
+// synchronize copies keys and certificates to the open slots.
+func (w *world) synchronize() {
+	for k, h := range w.latest() {
+		for node := range w.nodes {
+			if h.Obstacle == "" && w.open(k.slot, node) {
+				w.s.Keys[k.slot][node].Keys[k.fp] = h
+			}
+		}
+	}
+}
+
+// store creates a backup at a place, and deletes what retention allows.
+func (w *world) store(n *machine, p *place, automatic bool) {
+	if n.offline || p.broken {
+		return
+	}
+	w.tick()
+	w.files++
+	m := backup.Manifest{ID: fmt.Sprint(w.files), Node: n.name, Created: w.now.Add(n.skew), Index: w.s.Index, Domain: w.s.Backup.Code.Digest(), Lock: w.s.Backup.Code.Lock}
+	if w.s.Backup.Cards.Need > 0 {
+		m.Lock = w.s.Backup.Cards.Lock
+	}
+	c := content{opens: w.s.Backup.Code.Owner == cluster.CertificateHash(w.s.Cluster.Owner), secrets: w.secrets, guards: w.guards, codes: w.codes[n.name], keys: map[slotKey]string{}}
+	if c.opens {
+		m.Vouch = []byte{1}
+	}
+	written := map[string][]string{}
+	for _, slot := range slotNames {
+		for fp, h := range w.s.Keys[slot][n.name].Keys {
+			if w.open(slot, n.name) && h.Obstacle == "" {
+				written[slot], c.keys[slotKey{slot, fp}] = append(written[slot], fp), h.Stored
+			}
+		}
+		m.Parts = append(m.Parts, backup.Part{Slot: slot, Keys: len(written[slot])})
+	}
+	r := NewRecord(m, w.s, written)
+	r.Target, r.File, r.Local, r.Automatic = p.name, m.ID, p.local, automatic
+	p.files[r.File], n.catalog = c, n.catalog.Put(r)
+	w.survey(n, p)
+	for _, r := range n.catalog.At(p.name).Spare(w.s) {
+		delete(p.files, r.File)
+		n.catalog = n.catalog.Without(r)
+	}
+}
+
+func (w *world) survey(n *machine, p *place) {
+	for i, r := range n.catalog {
+		if _, there := p.files[r.File]; r.Target == p.name {
+			n.catalog[i].Absent = !there
+		}
+	}
+}
+
+// react has the nodes create the backups that they lack.
+func (w *world) react() {
+	for _, n := range inOrder(w.nodes) {
+		for _, p := range n.places {
+			if w.survey(n, p); n.catalog.At(p.name).Lacks(w.s, n.name) != "" {
+				w.store(n, p, true)
+			}
+		}
+	}
+}
+
+// report has the nodes that run tell the cluster what they find.
+func (w *world) report() {
+	for name, n := range w.nodes {
+		if n.offline {
+			continue
+		}
+		var runs []cluster.BackupRun
+		var verified Catalog
+		for _, p := range n.places {
+			run := cluster.BackupRun{Target: p.name, Local: p.local}
+			if w.survey(n, p); !p.broken {
+				newest := n.catalog.At(p.name).Newest(w.s)
+				run.Opens, run.Guards, run.Codes = newest.Opens, newest.Guards, newest.Codes
+				verified = append(verified, n.catalog.At(p.name)...)
+			}
+			runs = append(runs, run)
+		}
+		w.s.Backup.Runs[name] = runs
+		for _, slot := range slotNames {
+			w.s.Backup.Keys[name+" "+slot] = cluster.BackedUp{Node: name, Slot: slot, Files: NewCatalog(verified).Report(w.s, slot)}
+		}
+	}
+}
+
+// restores reports whether a file that can be read and opened now has something.
+func (w *world) restores(elsewhere bool, has func(node string, c content) bool) bool {
+	for name, n := range w.nodes {
+		for _, p := range n.places {
+			if !p.broken && !(elsewhere && p.local) && slices.ContainsFunc(slices.Collect(maps.Values(p.files)), func(c content) bool {
+				return c.opens && c.secrets == w.secrets && has(name, c)
+			}) {
+				return true
+			}
+		}
+	}
+	return false
+}
