@@ -428,7 +428,7 @@ func apiWorkRoutes() []route {
 		{post, v1 + "/applications/:name/restart", cluster.MayRestartApps, answerTo(apiRestart), small},
 		{get, v1 + "/signing-clients", cluster.MayView, answer(apiSigningClients), none},
 		{post, v1 + "/signing-clients", cluster.MayManageKeys, answerTo(apiAddSigningClient), small},
-		{post, v1 + "/signing-clients/:name/resume", cluster.MayManageKeys, answer(apiResumeSigningClient), none},
+		{post, v1 + "/signing-clients/:name/resume", cluster.MayManageKeys, answer(apiResumeSigningClient), small},
 		{remove, v1 + "/signing-clients/:name", cluster.MayManageKeys, answer(apiRevokeSigningClient), none},
 		{get, v1 + "/people/:name/sessions", cluster.MayManageAccounts, answer(apiSessions), none},
 		{post, v1 + "/people/:name/sessions/end", cluster.MayManageAccounts, answerAbout((*call).otherAccount, apiEndSessions), small},

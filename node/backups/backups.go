@@ -94,8 +94,12 @@ type target struct {
 
 const (
 	createAct = "backup.create"
-	storeMost = time.Hour // for one target to take a backup
+	storeMost = time.Hour        // for one target to take a backup
+	busyMost  = 10 * time.Second // for the backup before
+	busyLook  = 50 * time.Millisecond
 )
+
+var errStopped = errors.New("the node was stopped before the backup was stored")
 
 func New(h *acts.Host, around Around) *Backups {
 	b := &Backups{h: h, around: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
@@ -202,8 +206,15 @@ func (b *Backups) storeAt(ctx context.Context, t *target, made made) error {
 
 // put stores a backup, and gives up on a disk that does not answer. What hangs there keeps others from hanging as well.
 func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan struct{}) error {
-	if !t.busy.TryLock() {
-		return fmt.Errorf("%s still does not answer since the backup before: check the disk or the network", t)
+	for waited := time.Duration(0); !t.busy.TryLock(); waited += busyLook { // an automatic backup may be on its way
+		if waited >= busyMost {
+			return fmt.Errorf("%s still does not answer since the backup before, or is slow: try again, or check the disk or the network", t)
+		}
+		select {
+		case <-time.After(busyLook):
+		case <-closing:
+			return errStopped
+		}
 	}
 	file, err := anotherHandle(f) // the caller closes its own
 	if err != nil {
@@ -222,7 +233,7 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 	case err := <-done:
 		return err
 	case <-closing:
-		return errors.New("the node was stopped before the backup was stored")
+		return errStopped
 	case <-ctx.Done():
 		return fmt.Errorf("%s does not answer: check the disk or the network", t)
 	}

@@ -157,13 +157,13 @@ func (b *Backups) read(ctx context.Context, t *target, name string) (*backup.Fil
 }
 
 // adopt reads the backups of this node that have no record, such as those of an older program. On a server, where nothing is
-// deleted, that is only worth it while a key is in no backup.
+// deleted, that is only worth it while a key is in no backup on another machine.
 func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool) error {
 	s, me := b.h.State(), b.h.Name()
 	files = slices.DeleteFunc(files, func(f File) bool { return !strings.HasPrefix(f.Name, backup.FilePrefix(s.Cluster.Name, me)) })
 	slices.SortFunc(files, newestFirst)
 	if _, near := t.directory(); !near {
-		if len(backedup.Of(s).With(backedup.Missing, backedup.Unknown)) == 0 {
+		if len(backedup.Of(s).With(backedup.Missing, backedup.Local, backedup.Unknown)) == 0 {
 			return nil
 		}
 		files = files[:min(len(files), mostFar)]
@@ -184,6 +184,10 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 			continue
 		}
 		r := backedup.Deduce(f.Manifest, s)
+		if same := b.catalog.get().Where(func(o backedup.Record) bool { return o.ID == r.ID }); len(same) > 0 {
+			r = same[0] // somebody has copied it from another destination
+			r.Absent = false
+		}
 		r.Target, r.Size, r.Local, r.Read = t.Name, file.Size, local, b.h.Now()
 		b.catalog.add(r)
 	}

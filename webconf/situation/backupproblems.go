@@ -69,7 +69,7 @@ func (b Backups) keyProblems(now time.Time) (list []Problem) {
 		}
 	}
 	if keys := b.Coverage.With(backedup.Local); len(keys) > 0 && b.Coverage.Remote {
-		list = append(list, backupProblem(Warn, keysAre(keys, "backed up only on the machines of nodes"), "Such backups are lost with their nodes. Activate the slot on a node that has a destination on another machine."))
+		list = append(list, backupProblem(Warn, keysAre(keys, "backed up only on the machines of nodes"), "Such backups are lost with their nodes. Activate the slot on a node that has a destination on another machine, or copy the file to such a destination of its node."))
 	}
 	return list
 }
