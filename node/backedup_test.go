@@ -153,6 +153,7 @@ func TestBackupAfterClockWasAhead(t *testing.T) {
 	skew.Store(int64(5 * 24 * time.Hour))
 	recoveryCode(t, m)
 	ahead := awaitBackedUp(t, m, "auto", fp, backedup.Local).Backup
+	nodetest.Eventually(t, "the backup has ended", func() bool { return !m.Backups.Runs()[0].Good.IsZero() })
 	skew.Store(0)
 	listedKey(t, m, "auto", "later") // so that the node looks at the schedule now
 	nodetest.Eventually(t, "a backup with the right date is the newest", func() bool {

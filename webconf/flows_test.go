@@ -202,9 +202,9 @@ func TestExchangeByPages(t *testing.T) {
 	eventually(t, "node1 has the receipt", func() bool { return strings.Contains(one.get(path).text(), "1 of 1 imported") })
 	one.get(path).wants(t, http.StatusOK, "each key verified by test signature", "signature verified")
 	two.get(path).wants(t, http.StatusOK, "nothing to import, 2 already there", "Imported here")
-	eventually(t, "the status page has no warning", func() bool {
+	eventually(t, "the status page warns only of backups", func() bool {
 		page := one.get("/").body
-		return !strings.Contains(page, "banner warn") && !strings.Contains(page, "banner bad")
+		return strings.Count(page, "banner warn") == 1 && strings.Contains(page, "There are no backups") && !strings.Contains(page, "banner bad")
 	})
 	one.get("/coverage").wants(t, http.StatusOK, "All 2 keys are on every node.", "Any one node can fail without losing a key.")
 	csv := one.get("/coverage.csv?slot=CA")

@@ -108,7 +108,7 @@ func TestBackupOffers(t *testing.T) {
 
 	path := paths.Key("ca", stays.Fingerprint)
 	alice.get(path).wants(t, http.StatusOK, "No backup restores this key", "Accept key")
-	alice.follow(alice.post(path+"/accept", "reason", "cloned by the HSM")).wants(t, http.StatusOK, "Accepted without a current backup")
+	alice.follow(alice.post(path+"/accept", "reason", "cloned by the HSM")).wants(t, http.StatusOK, "Accepted: the key fixed")
 	if !slices.ContainsFunc(a.State().Audit, func(e cluster.Entry) bool { return strings.Contains(e.Detail, "no backup restores it: cloned") }) {
 		t.Error("the audit log does not say that no backup restores the key")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -58,7 +59,15 @@ func plainSituation(nodes, slots, keys int) *situation.Situation {
 		addKey(v, fmt.Sprintf("Slot%02d", i%slots+1), fmt.Sprintf("key-%03d", i+1), now)
 	}
 	v.Summary = coverage.Summarize(v.Coverage)
+	backUp(v.State)
 	return v
+}
+
+// backUp has the last backup of each node contain the guards and codes of s.
+func backUp(s *cluster.State) {
+	for name, runs := range s.Backup.Runs {
+		runs[0].Opens, runs[0].Guards, runs[0].Codes = backedup.Opens(s), backedup.Guards(s), backedup.Codes(s, name)
+	}
 }
 
 func addSlot(v *situation.Situation, label string, now time.Time) {
@@ -323,6 +332,7 @@ func TestProblems(t *testing.T) {
 	}
 	locked := plainSituation(1, 0, 0)
 	locked.State.Accounts["bob"] = cluster.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
+	backUp(locked.State)
 	if first, more := banner(locked.Problems(), "/people/bob/login"); first != nil || more != 0 || len(locked.Problems()) != 1 {
 		t.Errorf("the page that lifts a lock tells of it twice: %+v and %d more", first, more)
 	}

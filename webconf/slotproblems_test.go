@@ -72,6 +72,7 @@ func TestClosedSlots(t *testing.T) {
 	} {
 		v := plainSituation(3, 2, 4)
 		c.change(v)
+		backUp(v.State)
 		if said, menu := saidOf(v); strings.Join(said, "\n") != strings.Join(c.want, "\n") || menu != c.menu {
 			t.Errorf("%s: %s in the menu, and\n%s\nwant %s, and\n%s", c.name, menu, strings.Join(said, "\n"), c.menu, strings.Join(c.want, "\n"))
 		}

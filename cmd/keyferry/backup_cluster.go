@@ -55,7 +55,7 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	if err := a.client().do(ctx, http.MethodPost, "/restore", map[string]any{"code": code, "people": who}, nil); err != nil {
 		return err
 	}
-	fmt.Fprintln(a.out, "The cluster is restored, with this node as its only one. Log in to WebConf, enable the accounts that are still needed, and invite more nodes.")
+	fmt.Fprintln(a.out, `The cluster is restored, with this node as its only one. Log in to WebConf, or run "keyferry backup checklist", to see what is left to do.`)
 	return nil
 }
 

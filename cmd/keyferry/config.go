@@ -122,7 +122,7 @@ type webhookConfig struct {
 type backupConfig struct {
 	Name         string `toml:"name" comment:"name that pages show"`
 	Directory    string `toml:"directory,omitempty" comment:"existing directory, best on another machine; Keyferry removes old backups of this node there"`
-	OtherMachine bool   `toml:"other_machine,omitempty" comment:"the directory is on another machine, although it is not on NFS, SMB or CephFS"`
+	OtherMachine bool   `toml:"other_machine,omitempty" comment:"it is on another machine, although it is a directory that is not on NFS, SMB or CephFS, or a server with a loopback address"`
 
 	S3              string `toml:"s3,omitempty" comment:"instead of directory: an S3-compatible store, as https://host/bucket/prefix"`
 	Region          string `toml:"region,omitempty" comment:"of the S3 store; default: us-east-1"`

@@ -61,7 +61,7 @@ func Guards(s *cluster.State) string {
 			d.line("split %q", split.ID)
 		}
 		for node, seat := range inOrder(slot.Seats) {
-			d.line("seat %q %q %t %d", node, seat.Mode, seat.Kept, seat.Level)
+			d.line("seat %q %q %t %d %t", node, seat.Mode, seat.Kept, seat.Level, seat.Waits)
 		}
 	}
 	for name, a := range inOrder(s.Accounts) {

@@ -30,7 +30,7 @@ type Record struct {
 	Local     bool      `json:"local,omitempty"`     // it is on the machine of the node
 	Read      time.Time `json:"read"`                // when it was last read as a whole
 	Absent    bool      `json:"absent,omitempty"`    // the destination does not have it, or has other bytes
-	Failed    bool      `json:"failed,omitempty"`    // in its last drill, a key could not be restored
+	Failed    bool      `json:"failed,omitempty"`    // in a drill, a key could not be restored
 }
 
 // NewRecord describes a backup of s. written has the fingerprints of the keys in it, by slot.
@@ -60,10 +60,25 @@ func (r Record) lacksKeysOf(m backup.Manifest) bool {
 	for _, p := range m.Parts {
 		unnamed += p.Keys
 	}
-	for _, keys := range r.Keys {
-		unnamed -= keys.Len()
+	return unnamed != r.count()
+}
+
+func (r Record) count() (keys int) {
+	for _, k := range r.Keys {
+		keys += k.Len()
 	}
-	return unnamed != 0
+	return keys
+}
+
+// FailedAfter returns what Failed is after some drills, the newest last. Only a drill of all keys makes up for one that has failed.
+func (r Record) FailedAfter(drills []cluster.Drill) bool {
+	failed := r.Failed
+	for _, d := range drills {
+		if d.Backup == r.ID {
+			failed = !d.Good() || failed && d.Proved < r.count()
+		}
+	}
+	return failed
 }
 
 // usable reports whether the backup is there, and opens with what people have now.

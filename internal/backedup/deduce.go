@@ -14,7 +14,11 @@ import (
 // proves nothing, the record is Partial until a drill opens the backup.
 func Deduce(m backup.Manifest, s *cluster.State) Record {
 	r := recordOf(m)
-	if began, known := timeOf(m.Audit, s); known {
+	began, known := timeOf(m.Audit, s)
+	if !known && m.Cluster.Generation != s.Cluster.Generation {
+		r.Index = 0 // a restore has gone back to before it, so it is not newer than any backup since
+	}
+	if known {
 		counted := map[string]int{}
 		for _, p := range m.Parts {
 			counted[p.Slot] += p.Keys

@@ -43,7 +43,7 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 }
 
 // needed reports for each record whether it is the last backup of a key that nobody has ordered to be destroyed. That is the newest
-// which has the key, and the newest which has it and can be restored with what people have now.
+// which has the key, the newest of those that has failed no drill, and the newest of those that opens with what people have now.
 func (c Catalog) needed(s *cluster.State) []bool {
 	type key struct {
 		slot string
@@ -56,6 +56,7 @@ func (c Catalog) needed(s *cluster.State) []bool {
 	needed, opens := make([]bool, len(c)), Opens(s)
 	for _, counts := range []func(Record) bool{
 		func(r Record) bool { return r.Opens != "" && !r.Absent },
+		func(r Record) bool { return r.Opens != "" && !r.Absent && !r.Failed },
 		func(r Record) bool { return r.usable(opens) },
 	} {
 		seen := map[key]bool{}

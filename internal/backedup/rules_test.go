@@ -127,6 +127,43 @@ func TestDeduce(t *testing.T) {
 	}
 }
 
+// TestFailedDrill: a drill of other keys does not make up for a failed one, and the backup before it is kept.
+func TestFailedDrill(t *testing.T) {
+	w := newWorld()
+	n := w.nodes["node2"]
+	w.put("root", n.name, "ca", "")
+	w.put("issuing", n.name, "tls", "")
+	w.store(n, n.places[0], true)
+	w.store(n, n.places[0], true)
+	r, before := n.catalog[0], n.catalog[1]
+	drills := []cluster.Drill{{Backup: r.ID, Proved: 1, Failed: 1}, {Backup: r.ID, Proved: 1}, {Backup: r.ID, Proved: 2}}
+	if !r.FailedAfter(drills[:2]) || r.FailedAfter(drills) || before.FailedAfter(drills[:1]) {
+		t.Errorf("after a part: %t; after all keys: %t", r.FailedAfter(drills[:2]), r.FailedAfter(drills))
+	}
+	n.catalog[0].Failed = true
+	w.seat("root", n.name, func(s *cluster.Seat) { s.State = cluster.Down })
+	w.newRecoveryCode()
+	for range 2 * keepAutomatic {
+		w.store(n, n.places[0], true)
+	}
+	if _, kept := n.places[0].files[before.File]; !kept {
+		t.Error("the last backup of the key that has failed no drill was deleted")
+	}
+}
+
+// TestBackupOfAbandonedHistory: after a restore from an earlier backup, a later one of the lost cluster is not the newest.
+func TestBackupOfAbandonedHistory(t *testing.T) {
+	w := newWorld()
+	n := w.nodes["node2"]
+	w.s.Cluster.Generation = "restored"
+	r := Deduce(backup.Manifest{Index: 5000, Domain: w.s.Backup.Code.Digest(), Lock: w.s.Backup.Code.Lock, Vouch: []byte{1}}, w.s)
+	r.Target = "local"
+	n.catalog, n.places[0].files[r.File] = Catalog{r}, content{}
+	if w.react(); n.catalog.Lacks(w.s, n.name) != "" {
+		t.Errorf("the newest is %+v", n.catalog.Newest(w.s))
+	}
+}
+
 func TestPace(t *testing.T) {
 	start := time.Now()
 	// play returns the seconds at which backups begin. lacks is given the second, and the one at which the last backup began.

@@ -77,6 +77,7 @@ type target struct {
 	Name string
 	Place
 	otherMachine bool // see Target
+	loopback     bool // see Target.onLoopback
 	retired      bool // it is the built-in one, which has backups and gets no more
 
 	busy      sync.Mutex      // held while something is written there: a network disk may never answer
@@ -116,12 +117,12 @@ func New(h *acts.Host, around Around) *Backups {
 			h.Log.Error("a destination for backups cannot be used", "name", t.Name, "error", err)
 			continue
 		}
-		b.targets = append(b.targets, &target{Name: t.Name, Place: place, otherMachine: t.OtherMachine})
+		b.targets = append(b.targets, &target{Name: t.Name, Place: place, otherMachine: t.OtherMachine, loopback: t.onLoopback()})
 	}
 	b.addBuiltIn()
 	for _, t := range b.targets {
 		_, directory := t.directory()
-		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory}, around.Quiet, map[string]bool{}
+		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory || t.loopback}, around.Quiet, map[string]bool{}
 		if i := slices.IndexFunc(known, func(r cluster.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
 			t.run = known[i]
 		}

@@ -85,17 +85,15 @@ func (c *catalog) drop(r backedup.Record) {
 	}
 }
 
-// noteDrills remembers the backups whose last drill has failed, on whichever node.
-func (c *catalog) noteDrills(s *cluster.State) {
-	failed := map[string]bool{}
-	for _, d := range s.Backup.Drills {
-		failed[d.Backup] = !d.Good()
-	}
+// noteDrills remembers the backups that have failed a drill on whichever node, and reports whether there is a new one.
+func (c *catalog) noteDrills(s *cluster.State) (failure bool) {
 	for _, r := range c.get() {
-		if is, drilled := failed[r.ID]; drilled && is != r.Failed {
-			c.update(r, func(r *backedup.Record) { r.Failed = is })
+		if failed := r.FailedAfter(s.Backup.Drills); failed != r.Failed {
+			c.update(r, func(r *backedup.Record) { r.Failed = failed })
+			failure = failure || failed
 		}
 	}
+	return failure
 }
 
 // Learn completes the records of a backup that was opened with the recovery code. s is the state in it, and found has the

@@ -90,6 +90,12 @@ func (t *triedKeys) has(slot, fp string) bool {
 	return t.keys[[2]string{slot, fp}]
 }
 
+func (t *triedKeys) forget() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.keys = nil
+}
+
 func (t *triedKeys) add(slot, fp string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

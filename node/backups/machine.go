@@ -2,9 +2,12 @@ package backups
 
 import (
 	"fmt"
+	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/keyferry/keyferry/node/keysync"
@@ -48,11 +51,21 @@ func (t *target) directory() (Directory, bool) {
 // networkFileSystems are the types in statfs(2) whose files are on another machine.
 var networkFileSystems = []uint32{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC, unix.AFS_SUPER_MAGIC}
 
+// onLoopback reports whether a server is addressed as the machine itself.
+func (t Target) onLoopback() bool {
+	u, err := url.Parse(t.S3 + t.SFTP)
+	if err != nil {
+		return false
+	}
+	ip := net.ParseIP(u.Hostname())
+	return ip.IsLoopback() || ip.IsUnspecified() || strings.EqualFold(u.Hostname(), "localhost")
+}
+
 // elsewhere reports whether the backups at a target survive the loss of the machine with the data directory. A second disk does not.
 func (t *target) elsewhere(dataDir string) bool {
 	d, is := t.directory()
 	if !is {
-		return true
+		return t.otherMachine || !t.loopback
 	}
 	var fs unix.Statfs_t
 	return unix.Statfs(d.Path, &fs) == nil && (t.otherMachine || slices.Contains(networkFileSystems, uint32(fs.Type))) && !d.SameDisk(dataDir)

@@ -28,7 +28,7 @@ type Place interface {
 type Target struct {
 	Name         string
 	Directory    string
-	OtherMachine bool // the directory is on another machine, although its file system is a local one
+	OtherMachine bool // it is on another machine, although its file system is a local one, or its address a loopback one
 
 	S3              string // https://host/bucket/prefix
 	Region          string
@@ -60,8 +60,6 @@ func (t Target) place(write func(place string, write func() error) error) (Place
 		return nil, errors.New("name one of directory, s3 and sftp")
 	case t.S3 == "" && t.Region+t.CredentialsFile+t.Profile+t.CAFile != "":
 		return nil, errors.New("region, credentials_file, profile and ca_file are for s3 only")
-	case t.Directory == "" && t.OtherMachine:
-		return nil, errors.New("other_machine is for a directory only")
 	case t.SFTP == "" && t.KeyFile+t.HostKey != "":
 		return nil, errors.New("key_file and host_key are for sftp only")
 	case t.S3 != "":

@@ -28,7 +28,9 @@ func (b *Backups) Watch(ctx context.Context) {
 		s, changed := b.h.Cluster.Watch()
 		looked, next := time.Now(), lookEvery
 		if b.h.Member() == nil {
-			b.catalog.noteDrills(s)
+			if b.catalog.noteDrills(s) {
+				b.tried.forget() // the next backup opens each key again
+			}
 			b.startSurveys(ctx, &tasks)
 			next = b.startBackup(ctx, s, &tasks)
 		}

@@ -83,8 +83,11 @@ func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error
 			next.Absent, next.Read = true, time.Time{}
 		case l.modified[r.File].After(r.Read) || b.readDue(r, counting[r.File]):
 			f, err := b.read(ctx, t, r.File)
-			if err != nil {
-				return false, err
+			if ctx.Err() != nil {
+				return false, ctx.Err()
+			}
+			if err != nil { // it may have been archived; that says nothing about the others
+				b.h.Log.Warn("a stored backup cannot be read, and no longer counts", "destination", t.Name, "error", err)
 			}
 			next.Absent, next.Read = f == nil || f.Manifest.ID != r.ID, b.h.Now()
 		}

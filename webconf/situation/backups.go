@@ -62,15 +62,15 @@ func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
 	case r.Error != "":
 		return words.Mark{Tone: Bad, Icon: "bad", Word: "Failed"}
 	case r.Unlisted != "":
-		return words.Mark{Tone: Bad, Icon: "bad", Word: "Not reachable"}
+		return words.Mark{Tone: Bad, Icon: "bad", Word: "Offline"}
 	case r.Good.IsZero():
 		return words.Mark{Tone: "mute", Icon: "wait", Word: "None yet"}
 	case ahead(r.Good, now):
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "Dated in the future"}
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "Wrong date"}
 	case b.tooOld(r, now):
 		return words.Mark{Tone: Warn, Icon: "warn", Word: "Too old"}
 	case b.Coverage.Known && r.Opens != b.Opens:
-		return words.Mark{Tone: Warn, Icon: "warn", Word: "None that can be restored"}
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "None usable"}
 	}
 	return words.Mark{Tone: "mute", Icon: "check", Word: "Stored"}
 }

@@ -14,13 +14,13 @@ func BackedUpMark(s backedup.Status) Mark {
 	case backedup.Good:
 		return Mark{Tone: "ok", Icon: "ok", Word: "Backed up"}
 	case backedup.Local:
-		return Mark{Tone: "warn", Icon: "warn", Word: "Backed up on the nodes only"}
+		return Mark{Tone: "warn", Icon: "warn", Word: "On the nodes only"}
 	case backedup.Outdated:
-		return Mark{Tone: "warn", Icon: "warn", Word: "Changed since its last backup"}
+		return Mark{Tone: "warn", Icon: "warn", Word: "Backup outdated"}
 	case backedup.Accepted:
-		return Mark{Tone: "mute", Icon: "check", Word: "Accepted without a current backup"}
+		return Mark{Tone: "mute", Icon: "check", Word: "Accepted"}
 	case backedup.Unknown:
-		return Mark{Tone: "mute", Icon: "wait", Word: "Not known until all nodes are upgraded"}
+		return Mark{Tone: "mute", Icon: "wait", Word: "Not known"}
 	}
 	return Mark{Tone: "warn", Icon: "warn", Word: "In no backup"}
 }
