@@ -223,6 +223,14 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 	if err := m.Backups.ConfirmCode(t.Context(), console, backup.NewCode().Text()); !acts.IsRefusal(err) {
 		t.Errorf("another code: %v", err)
 	}
+	discarded, err := m.Backups.NewCode(console, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Backups.DiscardCode(console)
+	if err := m.Backups.ConfirmCode(t.Context(), console, discarded); !acts.IsRefusal(err) {
+		t.Errorf("a code that was shown and discarded: %v", err)
+	}
 	next, err := m.Backups.NewCode(console, true)
 	if err != nil {
 		t.Fatal(err)

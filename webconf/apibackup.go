@@ -91,7 +91,15 @@ func apiNewRecoveryCode(c *call, q struct {
 	return recoveryCode{string(text)}, err
 }
 
-func apiConfirmRecoveryCode(c *call, q recoveryCode) (backups.View, error) {
+type confirmedCode struct {
+	recoveryCode
+	Again bool `json:"again"` // only the current code is accepted
+}
+
+func apiConfirmRecoveryCode(c *call, q confirmedCode) (backups.View, error) {
+	if q.Again {
+		c.m.Backups.DiscardCode(c.actor)
+	}
 	if err := c.m.Backups.ConfirmCode(c.Request().Context(), c.actor, []byte(q.Code)); err != nil {
 		return backups.View{}, err
 	}

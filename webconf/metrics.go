@@ -200,7 +200,7 @@ func measureBackups(v *situation.Situation, put measured) {
 		put(gaugeDrill, v.Now.Sub(d.Time).Seconds())
 	}
 	put(gaugeComplete, truth(b.Coverage.Complete), "anywhere")
-	put(gaugeComplete, truth(b.Coverage.Survives()), "elsewhere")
+	put(gaugeComplete, truth(b.Coverage.Elsewhere), "elsewhere")
 	type group struct {
 		slot   string
 		status backedup.Status

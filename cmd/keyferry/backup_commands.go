@@ -108,7 +108,10 @@ replaced. With --replace, create another code. Older backups still need the old 
 			}
 			defer clear(typed[0])
 			var v backups.View
-			if err := cl.do(c.Context(), http.MethodPut, "/backups/code", map[string]string{"code": string(typed[0])}, &v); err != nil {
+			if err := cl.do(c.Context(), http.MethodPut, "/backups/code", struct {
+				Code  string `json:"code"`
+				Again bool   `json:"again,omitempty"`
+			}{string(typed[0]), again}, &v); err != nil {
 				return err
 			}
 			fmt.Fprintf(a.out, "The recovery code is correct. Its check value is %s: write it on the paper, too.\n", v.Code.Check)

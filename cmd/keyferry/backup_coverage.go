@@ -50,9 +50,11 @@ func coverageRows(c backups.Coverage, row func(...any)) {
 	switch {
 	case !c.Known:
 		row("Backups", "not known until all nodes are upgraded")
+	case c.Restoring:
+		row("Backups", `incomplete: keys are not restored yet, so keep all older backups; see "keyferry backup checklist"`)
 	case !c.Complete:
 		row("Backups", `incomplete: "keyferry status" says what is missing`)
-	case !c.Survives():
+	case !c.Elsewhere:
 		row("Backups", "complete, but they would be lost with the nodes: store them on another machine")
 	default:
 		row("Backups", "good")

@@ -237,6 +237,9 @@ func (h *backupHistory) loseAndRestore() {
 		h.waitActive("auto")
 		h.must(historyPIN, "slots", "activate", "ca")
 	} else {
+		if c := h.view().Coverage; c.Complete || !c.Restoring {
+			h.t.Errorf("before any key is restored: %+v", c)
+		}
 		h.must("", "slots", "create", "auto")
 		h.must(historyPIN+historyPIN, "slots", "create", "ca")
 		for _, k := range keys {

@@ -57,7 +57,7 @@ var house = map[string][]string{
 	"node/nodekey":             {"cluster", "node/acts", "node/store"},
 	"node/people":              {"cluster", "identity", "node/acts", "node/store"},
 	"node/codefiles":           {"cluster"},
-	"node/backups":             {"backup", "card", "cluster", "hsm", "identity", "internal/backedup", "node/acts", "node/coverage", "node/keyforms", "node/keysync", "node/slots", "node/store", "syncpkg"},
+	"node/backups":             {"backup", "card", "cluster", "hsm", "identity", "internal/backedup", "internal/checklist", "node/acts", "node/coverage", "node/keyforms", "node/keysync", "node/slots", "node/store", "syncpkg"},
 	"node/acts":                {"cluster", "node/store", "syncpkg"},
 	"internal/backedup":        {"backup", "cluster", "node/coverage"},
 	"internal/entries":         {"cluster", "hsm", "internal/reconcile", "pubkey"},

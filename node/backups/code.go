@@ -25,16 +25,17 @@ type newCodes struct {
 type shownCode struct {
 	code *backup.Code
 	end  *time.Timer
+	over string // digest of the code that it was created to replace
 }
 
-func (n *newCodes) put(actor cluster.Actor, c *backup.Code) {
+func (n *newCodes) put(actor cluster.Actor, c *backup.Code, over string) {
 	n.forget(actor)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.shown == nil {
 		n.shown = map[cluster.Actor]shownCode{}
 	}
-	n.shown[actor] = shownCode{c, time.AfterFunc(codeShown, func() { n.forget(actor) })}
+	n.shown[actor] = shownCode{c, time.AfterFunc(codeShown, func() { n.forget(actor) }), over}
 }
 
 func (n *newCodes) forget(actor cluster.Actor) {
@@ -47,12 +48,13 @@ func (n *newCodes) forget(actor cluster.Actor) {
 	}
 }
 
-// differs compares a code with the one that was shown: see backup.Code.
-func (n *newCodes) differs(actor cluster.Actor, typed *backup.Code) (group int, shown bool) {
+// differs compares a code with the one that was shown: see backup.Code. One that was shown while the cluster had another code
+// than the current one no longer counts.
+func (n *newCodes) differs(actor cluster.Actor, typed *backup.Code, current string) (group int, shown bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s, ok := n.shown[actor]
-	if !ok {
+	if !ok || s.over != current {
 		return 0, false
 	}
 	return typed.Differs(s.code), true
@@ -65,13 +67,16 @@ func (b *Backups) NewCode(actor cluster.Actor, replace bool) ([]byte, error) {
 		return nil, err
 	}
 	if s.Backup.Code.Digest() != "" && !replace {
-		return nil, acts.Refuse("this cluster has a recovery code already, from %s: say that you want to replace it", s.Backup.Code.Set.UTC().Format("2006-01-02"))
+		return nil, acts.Refuse("this cluster has a recovery code already, from %s: to replace it, use the page Backups or \"keyferry backup code --replace\"", s.Backup.Code.Set.UTC().Format("2006-01-02"))
 	}
 	c := backup.NewCode()
 	text := c.Text()
-	b.codes.put(actor, c)
+	b.codes.put(actor, c, s.Backup.Code.Digest())
 	return text, nil
 }
+
+// DiscardCode forgets a new recovery code that somebody was shown and has not typed back.
+func (b *Backups) DiscardCode(actor cluster.Actor) { b.codes.forget(actor) }
 
 // ConfirmCode takes the recovery code as somebody typed it from the paper: a new one, which counts from then on, or the present
 // one, which then confirms the owner that the cluster has now.
@@ -90,7 +95,7 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []
 	old := s.Backup.Code.Digest()
 	cmd := &cluster.SetRecoveryCode{Public: public, Owner: cluster.CertificateHash(s.Cluster.Owner)}
 	if old != backup.Digest(public) {
-		group, shown := b.codes.differs(actor, c)
+		group, shown := b.codes.differs(actor, c, old)
 		switch {
 		case !shown && old == "":
 			return acts.Refuse("no new recovery code waits to be confirmed by you on node %s: create one first", b.h.Name())

@@ -141,10 +141,14 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, lock hsm.Lock, 
 			if ctx.Err() != nil || errors.Is(err, errNotAdded) {
 				return nil, err
 			}
-			b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
 			why := "its HSM failed while they were read"
-			if acts.IsRefusal(err) {
+			switch {
+			case acts.IsRefusal(err) && s.Slots[slot].Seats[me].State == cluster.Down: // as slots with root keys usually are
+				why = "the slot was closed at that time"
+			case acts.IsRefusal(err):
 				why = err.Error()
+			default:
+				b.h.Log.Error("keys of a slot are not in the backup", "slot", slot, "error", err)
 			}
 			if known := len(s.Keys[slot][me].Keys); known > k.done {
 				k.left[acts.Line(why)] += known - k.done

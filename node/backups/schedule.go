@@ -31,8 +31,7 @@ func (b *Backups) Watch(ctx context.Context) {
 			if b.catalog.noteDrills(s) {
 				b.tried.forget() // the next backup opens each key again
 			}
-			b.startSurveys(ctx, &tasks)
-			next = b.startBackup(ctx, s, &tasks)
+			next = min(b.startSurveys(ctx, &tasks), b.startBackup(ctx, s, &tasks))
 		}
 		b.report(ctx)
 		select {

@@ -25,8 +25,9 @@ const (
 	mostFar    = 50               // of the newest files on a server are read if they have no record
 )
 
-// startSurveys starts those that are due.
-func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) {
+// startSurveys starts those that are due, and returns when to look again.
+func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) (next time.Duration) {
+	next = lookEvery
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range b.targets {
@@ -34,7 +35,11 @@ func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) {
 		if _, near := t.directory(); near || t.run.Unlisted != "" {
 			every = surveyNear
 		}
-		if t.looking || time.Since(t.surveyed) < every {
+		if t.looking {
+			continue
+		}
+		if left := every - time.Since(t.surveyed); left > 0 {
+			next = min(next, left)
 			continue
 		}
 		t.looking = true
@@ -43,6 +48,7 @@ func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) {
 			b.survey(ctx, t)
 		})
 	}
+	return next
 }
 
 // survey brings the records of a target up to date, and reports whether it could.

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/checklist"
 )
 
 // View is how the backups of all nodes stand.
@@ -29,9 +30,11 @@ type View struct {
 // Coverage sums up which keys the stored backups restore.
 type Coverage struct {
 	backedup.Coverage
-	Complete bool                    `json:"complete"`
-	Count    map[backedup.Status]int `json:"keys"`
-	Files    []backedup.Needed       `json:"files"`
+	Complete  bool                    `json:"complete"`
+	Elsewhere bool                    `json:"survives"`            // it is complete with the backups on other machines alone
+	Restoring bool                    `json:"restoring,omitempty"` // keys of a lost cluster are not restored yet; the other fields do not count them
+	Count     map[backedup.Status]int `json:"keys"`
+	Files     []backedup.Needed       `json:"files"`
 }
 
 // Drilled is the last drill that has passed with the current recovery code and cards; nil if there is none.
@@ -83,7 +86,9 @@ func Overview(s *cluster.State, now time.Time) View { return OverviewWith(s, bac
 // OverviewWith is Overview for a caller that has the coverage of s.
 func OverviewWith(s *cluster.State, c backedup.Coverage, now time.Time) View {
 	v := View{Every: int(Every(s.Backup.Plan) / time.Hour), At: s.Backup.Plan.At, Nodes: []NodeView{}, After: s.Backup.After, Still: s.StillClosed()}
-	v.Opens, v.Coverage = backedup.Opens(s), Coverage{c, c.Complete(), map[backedup.Status]int{}, c.Needed()}
+	restoring := s.Unfinished() && checklist.Exists(s) && checklist.Of(s, nil).Item(cluster.ItemKeys).State == checklist.Open
+	v.Opens = backedup.Opens(s)
+	v.Coverage = Coverage{Coverage: c, Complete: c.Complete() && !restoring, Elsewhere: c.Survives() && !restoring, Restoring: restoring, Count: map[backedup.Status]int{}, Files: c.Needed()}
 	for _, k := range c.Keys {
 		v.Coverage.Count[k.Status]++
 	}

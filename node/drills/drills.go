@@ -118,7 +118,7 @@ func Explain(d syncpkg.Drill, s *cluster.State) (excused int) {
 		if _, destroyed := s.Destruction(k.Slot, k.Fingerprint); accepted || destroyed {
 			excused++
 		} else if f := others[[2]string{k.Slot, k.Fingerprint}]; f.File != "" {
-			d.Keys[i].Error = acts.Line(fmt.Sprintf("it is in %s/%s on %s; for this backup, %s", f.Target, f.File, f.Node, k.Error))
+			d.Keys[i].Error = acts.Line(fmt.Sprintf("%s; it is in %s, which %s has in its destination %s", k.Error, f.File, f.Node, f.Target))
 		}
 	}
 	return excused

@@ -84,14 +84,19 @@ func (b Backups) Verdict() words.Mark {
 		return words.Mark{Tone: "mute", Icon: "wait", Word: "Not known"}
 	case !c.Complete:
 		return words.Mark{Tone: Warn, Icon: "warn", Word: "Incomplete"}
-	case !c.Survives():
+	case !c.Elsewhere:
 		return words.Mark{Tone: Warn, Icon: "warn", Word: "On the nodes only"}
 	}
 	return words.Mark{Tone: "ok", Icon: "ok", Word: "Good"}
 }
 
 // Notes returns what the backups lack besides keys.
-func (b Backups) Notes() []Problem { return b.stateProblems() }
+func (b Backups) Notes() []Problem {
+	if b.Coverage.Restoring { // the status page has the checklist
+		return append([]Problem{backupProblem(Warn, "Keys of the lost cluster are not restored yet.", "They are not counted here. Keep all older backups until the checklist is finished.")}, b.stateProblems()...)
+	}
+	return b.stateProblems()
+}
 
 // mostWanting is how many keys the page lists that lack a good backup.
 const mostWanting = 50
