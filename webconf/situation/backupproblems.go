@@ -145,7 +145,7 @@ func (b Backups) drillProblems(now time.Time) (list []Problem) {
 			return []Problem{{Bad, fmt.Sprintf("%s in a backup of %s cannot be restored.", words.Plural(d.Failed, "key"), d.From), "The result of the drill names them. That backup no longer counts. Run a drill with the next one.", paths.Drill(d.ID), "Show result"}}
 		case !d.Passed():
 			n := d.Absent - d.Excused
-			list = append(list, Problem{Info, fmt.Sprintf("The last drill was incomplete: %s %s not in that backup.", words.Plural(n, "key"), words.Are(n)), "The result names them, and the backups that contain them.", paths.Drill(d.ID), "Show result"})
+			list = append(list, Problem{Warn, fmt.Sprintf("The last drill was incomplete: %s %s not in that backup.", words.Plural(n, "key"), words.Are(n)), "Run a drill with the backups that contain the other keys. The result names them.", paths.Drill(d.ID), "Show result"})
 		}
 	}
 	since, text := b.Changed(), "No drill has shown yet that the backups can be restored."
