@@ -1,12 +1,14 @@
 package inventory
 
 import (
+	"errors"
 	"maps"
 	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/retry"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/tokens"
@@ -100,8 +102,9 @@ func (d *doubts) early(slot string, held, known map[string]cluster.Held, now tim
 }
 
 // obstruct remembers that the token does not give out a key. A module that ended meanwhile says nothing about the key.
+// Nor does an object that is gone: another program may be changing it, and the next listing tells.
 func (d *doubts) obstruct(slot, fp string, why error, now time.Time) {
-	if tokens.Interrupted(why) {
+	if tokens.Interrupted(why) || errors.Is(why, hsm.NoKey) {
 		return
 	}
 	d.mu.Lock()

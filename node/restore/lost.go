@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/people"
 )
 
-// obstacle says why a cluster cannot be restored on this node, whoever restores it.
+// obstacle says why a cluster cannot be restored on this node, regardless of who restores it.
 func (u *Upload) obstacle(ctx context.Context, s *cluster.State) error {
 	if err := lives(ctx, s, u.around.PeerAddress); err != nil {
 		return err
