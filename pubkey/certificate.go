@@ -36,9 +36,14 @@ func OfCertificate(der []byte) (*Key, error) {
 	if _, err := asn1.Unmarshal(der, &c); err != nil {
 		return nil, fmt.Errorf("not a certificate in DER: %w", err)
 	}
+	return OfInfo(c.TBS.Key.FullBytes)
+}
+
+// OfInfo reads the SubjectPublicKeyInfo of a certificate or request. Unlike Parse, it accepts every encoding of a key.
+func OfInfo(der []byte) (*Key, error) {
 	var s spki
-	if _, err := asn1.Unmarshal(c.TBS.Key.FullBytes, &s); err != nil {
-		return nil, fmt.Errorf("not a certificate in DER: %w", err)
+	if _, err := asn1.Unmarshal(der, &s); err != nil {
+		return nil, fmt.Errorf("not a SubjectPublicKeyInfo in DER: %w", err)
 	}
 	switch oid := s.Algorithm.OID; {
 	case oid.Equal(oidPSS): // an RSA key that may sign by PSS only
