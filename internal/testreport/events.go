@@ -21,9 +21,10 @@ const (
 // An id names a test, or a package if Test is empty.
 type id struct{ Package, Test string }
 
-func (i id) String() string {
-	return strings.TrimSpace(strings.TrimPrefix(i.Package, "github.com/keyferry/keyferry/") + " " + i.Test)
-}
+func (i id) String() string { return strings.TrimSpace(i.dir() + " " + i.Test) }
+
+// dir is the directory of the package, from the root of the repository.
+func (i id) dir() string { return strings.TrimPrefix(i.Package, "github.com/keyferry/keyferry/") }
 
 // An event is a line of "go test -json". See "go doc test2json".
 type event struct {

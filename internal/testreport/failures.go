@@ -1,8 +1,11 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -16,8 +19,11 @@ const (
 
 var (
 	// messageStart also matches what a test has merely logged: "go test" does not mark errors.
-	messageStart = regexp.MustCompile(`^(\s+\S+\.go:\d+: |panic: |fatal error: |WARNING: DATA RACE|\s+did not end)`)
+	messageStart = regexp.MustCompile(`^(\s+\S+\.go:\d+: |panic: |fatal error: |SIG[A-Z]+: |ThreadSanitizer: |WARNING: DATA RACE|\s+did not end)`)
 	logRecord    = regexp.MustCompile(`\blevel=[A-Z]+ msg=`)
+	onlyRecord   = regexp.MustCompile(`^\S+\.go:\d+: (time=\S+ )?level=[A-Z]+ msg=`)
+	position     = regexp.MustCompile(`^(\S+\.go):(\d+): `)
+	logCall      = regexp.MustCompile(`^\s*[\w.]+\.Logf?\(`)
 	reference    = regexp.MustCompile(`\breference ([A-Z2-7]{8})\b`)
 )
 
@@ -27,6 +33,12 @@ const logHeading = ": the end of the log of "
 // failure returns the lines that say why a test failed: its messages, and what daemons logged under the references in them.
 func failure(r result, all []result) []string {
 	list := messages(r.output)
+	if len(list) > mostMessages {
+		rest := slices.DeleteFunc(slices.Clone(list), func(m []string) bool { return logged(r.dir(), m[0]) })
+		if len(rest) > 0 {
+			list = rest
+		}
+	}
 	if len(list) > mostMessages {
 		list = slices.Concat(list[:mostMessages/2], [][]string{{"…"}}, list[len(list)-mostMessages/2:])
 	}
@@ -38,6 +50,21 @@ func failure(r result, all []result) []string {
 		}
 	}
 	return lines
+}
+
+// logged reports whether a message is known not to be an error: it is a log record, or its line in the source calls Log.
+func logged(dir, message string) bool {
+	if onlyRecord.MatchString(message) {
+		return true
+	}
+	at := position.FindStringSubmatch(message)
+	if at == nil {
+		return false
+	}
+	source, _ := os.ReadFile(filepath.Join(dir, at[1])) // not there if the file belongs to another package
+	lines := strings.Split(string(source), "\n")
+	n, _ := strconv.Atoi(at[2])
+	return n >= 1 && n <= len(lines) && logCall.MatchString(lines[n-1])
 }
 
 // messages splits the output of a test into messages, and leaves out the logs of daemons.

@@ -18,6 +18,13 @@ func TestSample(t *testing.T) {
 		t.Run("absent", func(t *testing.T) { t.Skip("no such device") })
 	case "fails":
 		t.Error("two and two are five")
+	case "logs":
+		for i := range 20 {
+			t.Logf("step %d", i)
+			if i == 10 {
+				t.Error("in the middle")
+			}
+		}
 	case "crashes":
 		t.Log("last words")
 		os.Exit(3)
@@ -29,16 +36,22 @@ func TestSample(t *testing.T) {
 }
 
 func TestReport(t *testing.T) {
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir("..") // where the package "testreport" has its source
 	for _, c := range []struct {
 		sample, shown, summary string
 		fails                  bool
 	}{
-		{"skips", "PASS", "sample TestSample/absent: no such device\n\n2 passed, 0 failed, 1 skipped\n", false},
+		{"skips", "PASS", "testreport TestSample/absent: no such device\n\n2 passed, 0 failed, 1 skipped\n", false},
 		{"fails", "two and two are five", ": two and two are five\n\n0 passed, 1 failed, 0 skipped\n", true},
+		{"logs", "step 19", ": in the middle\n\n0 passed, 1 failed, 0 skipped\n", true},
 		{"crashes", "last words", ": last words\n\n0 passed, 1 failed, 0 skipped\n", true},
 	} {
 		file := filepath.Join(t.TempDir(), "events.json")
-		cmd := exec.Command("go", "tool", "test2json", "-p", "sample", os.Args[0], "-test.v=test2json", "-test.run=^TestSample$")
+		cmd := exec.Command("go", "tool", "test2json", "-p", "testreport", program, "-test.v=test2json", "-test.run=^TestSample$")
 		cmd.Env = append(os.Environ(), "SAMPLE="+c.sample)
 		var shown, summary strings.Builder
 		if err := run(&shown, file, cmd); (err != nil) != c.fails || !strings.Contains(shown.String(), c.shown) || strings.Contains(shown.String(), "chatter") {
@@ -62,6 +75,11 @@ func TestFailure(t *testing.T) {
 	}
 	if got := failure(parent, all); len(got) > 0 {
 		t.Errorf("a test without messages has %q", got)
+	}
+	records := strings.Repeat("    world_test.go:92: time=1 level=WARN msg=away\n", 100)
+	assertion := "a_test.go:3: unexpected: level=WARN msg=away"
+	if got := failure(result{output: []string{records, "    " + assertion + "\n", records}}, nil); !slices.Equal(got, []string{assertion}) {
+		t.Errorf("an error between log records: %q", got)
 	}
 	many := result{output: []string{strings.Repeat("    a_test.go:2: "+strings.Repeat("x", 5000)+"\n", 100), "panic: the last one\n"}}
 	if got := strings.Join(failure(many, nil), "\n"); len(got) > mostMessages*longestLine || !strings.HasSuffix(got, "panic: the last one") {
