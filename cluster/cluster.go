@@ -89,8 +89,9 @@ type Cluster struct {
 // part is what there is once the node takes part.
 type part struct {
 	Network
-	raft  *raft.Raft
-	quiet atomic.Int32 // ticks since this follower last heard a leader
+	raft     *raft.Raft
+	quiet    atomic.Int32 // ticks since this follower last heard a leader
+	standing atomic.Bool  // it has decided to stand for election, and Raft may not know yet
 
 	patience int32           // how many such ticks make a silent leader
 	ctx      context.Context // ends when its tasks are to end

@@ -73,7 +73,7 @@ func (c *Cluster) listen(p *part, w Watcher) {
 			p.quiet.Add(1)
 		}
 		quiet := int(p.quiet.Load())
-		if s := p.silence(); s.Silent && s.Log > 0 && !stood && (quiet < eagerTicks+int(p.patience-silentTicks) || quiet%eagerTicks == 0) {
+		if s := p.silence(); s.Silent && s.Log > 0 && !stood && !p.overlooked() && (quiet < eagerTicks+int(p.patience-silentTicks) || quiet%eagerTicks == 0) {
 			if place := c.place(p, w, false); place < 0 {
 				agreed = 0
 			} else if agreed++; agreed > place*staggerTicks {
@@ -87,6 +87,13 @@ func (c *Cluster) listen(p *part, w Watcher) {
 			return
 		}
 	}
+}
+
+// overlooked reports whether another voter may be about to stand for election without having counted this one, which until
+// this tick said that it hears a leader. One tick later that voter is known to stand. Of three voters, none finds a majority
+// without the other follower.
+func (p *part) overlooked() bool {
+	return p.quiet.Load() == p.patience && len(p.named(raft.Voter)) > 3
 }
 
 // silence is what this node answers others. Before Start it says nothing that counts.
@@ -106,12 +113,12 @@ func (c *Cluster) silence() Silence {
 // silence tells whether this node hears a leader.
 func (p *part) silence() Silence {
 	s := Silence{Term: p.raft.CurrentTerm(), Silent: p.quiet.Load() >= p.patience}
-	switch p.raft.State() {
-	case raft.Leader:
+	switch standing, state := p.standing.Load(), p.raft.State(); {
+	case standing, state == raft.Leader:
 		s.Silent, s.Active = false, true
-	case raft.Candidate:
+	case state == raft.Candidate:
 		s.Active = !s.Silent
-	case raft.Follower:
+	case state == raft.Follower:
 		s.Log = p.raft.LastIndex()
 	}
 	return s

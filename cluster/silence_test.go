@@ -3,9 +3,12 @@ package cluster
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/seed"
 )
 
 // A leader that freezes is replaced in half a second. What was on its way to it is done in that time, too, and it leads no
@@ -179,4 +182,33 @@ func TestFresh(t *testing.T) {
 			t.Errorf("%v: %v after %d times", c.answers, err, sent)
 		}
 	}
+}
+
+// Only one voter stands for election after a leader has frozen, even if messages take time and the voters ask each other at
+// almost the same moment. Two would split the votes.
+func TestOneCandidate(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.watch, w.bad = true, newTrouble()
+		w.grow(5)
+		r := rand.New(rand.NewPCG(seed.For(t), 0))
+		for round := range 40 {
+			w.bad.set(func() {
+				for _, from := range sorted(w.nodes) {
+					for _, to := range sorted(w.nodes) { // itself too: that is how it stands for election
+						w.bad.links[[2]string{from, to}] = path{delay: time.Duration(r.IntN(10000)) * time.Microsecond}
+					}
+				}
+			})
+			time.Sleep(time.Duration(300+r.IntN(100)) * time.Millisecond)
+			old := w.leader()
+			term := old.Status().Term
+			w.freeze(old.name, true)
+			w.wait("another leader", func() bool { return w.leads(old.name) })
+			w.freeze(old.name, false)
+			w.check()
+			if now := w.leader().Status().Term; now != term+1 {
+				t.Errorf("round %d took %d elections", round, now-term)
+			}
+		}
+	})
 }

@@ -68,6 +68,8 @@ func (c *Cluster) reign(ctx context.Context, p *part, leader string, grace time.
 // stand has this node stand for election.
 func (c *Cluster) stand(p *part, reason string) {
 	c.log.Info("this node stands for election", "reason", reason)
+	p.standing.Store(true)
+	defer p.standing.Store(false)
 	p.quiet.Store(0) // others wait a moment for what becomes of it
 	if err := p.callOn(p.Node); err != nil {
 		c.log.Warn("this node cannot stand for election; it waits for the usual time", "error", err)
