@@ -8,12 +8,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/bubble"
 )
 
 // A disk that takes nothing keeps a node from voting, and does not end its process.
 func TestTermOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var full atomic.Bool
 		full.Store(true)
 		c, err := Open(Config{Dir: dir, Write: func(_ string, write func() error) error {

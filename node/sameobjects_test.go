@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/seed"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/miekg/pkcs11"
 )
@@ -40,16 +41,11 @@ func TestSameObjects(t *testing.T) {
 
 // soakSteps returns the seed and the steps of a random test. KEYFERRY_TIME ends them early.
 func soakSteps(t *testing.T, steps int) (uint64, iter.Seq[int]) {
-	seed := uint64(1)
 	if n, err := strconv.Atoi(os.Getenv("KEYFERRY_SOAK")); err == nil {
-		seed, steps = mathrand.Uint64(), n
+		steps = n
 	}
-	if n, err := strconv.ParseUint(os.Getenv("KEYFERRY_SEED"), 10, 64); err == nil {
-		seed = n
-	}
-	t.Logf("seed %d", seed)
 	limit, _ := time.ParseDuration(os.Getenv("KEYFERRY_TIME"))
-	return seed, func(yield func(int) bool) {
+	return seed.For(t), func(yield func(int) bool) {
 		began := time.Now()
 		for n := range steps {
 			if !yield(n) || limit > 0 && time.Since(began) > limit {

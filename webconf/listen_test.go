@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/bubble"
 	"github.com/labstack/echo/v4"
 )
 
@@ -71,7 +71,7 @@ func TestCrowd(t *testing.T) {
 // TestSlowForm: a form that does not come to its end is refused after a while, in words; one that does has all the time for
 // what it asks for.
 func TestSlowForm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var began time.Time
 		s := &Server{}
 		e := echo.New()

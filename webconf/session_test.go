@@ -6,10 +6,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/bubble"
 )
 
 // open begins a session and returns its cookie.
@@ -46,7 +46,7 @@ func whose(t *testing.T, s *sessionStore, c *http.Cookie) string {
 
 // TestSessionEnds: after a while without a click, and after a working day in any case.
 func TestSessionEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSessionStore("node1")
 		c := open(t, s, "alice")
 		time.Sleep(sessionIdle - time.Second)
@@ -94,7 +94,7 @@ func TestSessionCookie(t *testing.T) {
 
 // TestSessionsAreBounded: the one idle for longest makes room.
 func TestSessionsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSessionStore("node1")
 		first := open(t, s, "first")
 		second := open(t, s, "second")
@@ -227,7 +227,7 @@ func fromAnotherNode(t *testing.T, a *appliance) {
 
 // TestThrottle bounds tries by address, whatever the account.
 func TestThrottle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		th := newThrottle()
 		count := func(address string) (n int) {
 			for range 100 {

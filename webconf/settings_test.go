@@ -7,10 +7,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/bubble"
 	"github.com/keyferry/keyferry/node/settings"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -65,7 +65,7 @@ func settingsPages(v *situation.Situation, text string) (list []page) {
 
 // TestIdleTimeIsASetting: it holds for sessions that are open when it changes.
 func TestIdleTimeIsASetting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s, idle := newSessionStore("node1"), time.Hour
 		s.idle = func() time.Duration { return idle }
 		c := open(t, s, "alice")

@@ -4,8 +4,9 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/bubble"
 )
 
 func TestBackoff(t *testing.T) {
@@ -23,7 +24,7 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b, began := Backoff{First: time.Minute, Most: time.Hour}, time.Now()
 		if err := b.Wait(t.Context()); err != nil || time.Since(began) != time.Minute {
 			t.Errorf("waited %v: %v", time.Since(began), err)

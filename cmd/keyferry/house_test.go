@@ -67,6 +67,7 @@ var house = map[string][]string{
 	"internal/sealednode":      {},
 	"internal/certs":           {"pubkey"},
 	"internal/checklist":       {"cluster", "internal/backedup", "node/acts"},
+	"internal/bubble":          {},
 	"internal/seed":            {},
 	"internal/testreport":      {},
 	"node/store":               {},

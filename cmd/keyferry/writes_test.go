@@ -203,7 +203,7 @@ func (w *writers) makeKey(node int) error {
 const mostWrites = 6
 
 // TestWrites has a node meet faults at every place where it writes, and looks after each whether all is as it was or as
-// it was to be. Each run tries one fault at each place, chosen by the commit or by KEYFERRY_SEED. KEYFERRY_WRITES=all tries all, at each write of an act,
+// it was to be. Each run tries one fault at each place, chosen by the seed. KEYFERRY_WRITES=all tries all, at each write of an act,
 // as "make crash" does; another value does so at places with such a name.
 func TestWrites(t *testing.T) {
 	t.Parallel()

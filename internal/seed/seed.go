@@ -2,16 +2,14 @@
 package seed
 
 import (
-	"hash/fnv"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"strconv"
 	"testing"
 )
 
-// For returns the seed of a test and logs it. All runs of one commit get the same seed, so that a failure can be repeated, and
-// each commit gets another. KEYFERRY_SEED overrides it. Long runs (KEYFERRY_SOAK) get a random one.
+// For returns the seed of a test and logs it. It is fixed, so that a change fails only for what it has changed. Long runs
+// (KEYFERRY_SOAK, KEYFERRY_HISTORIES) get a random one. KEYFERRY_SEED overrides both.
 func For(t testing.TB) uint64 {
 	t.Helper()
 	seed, err := choose()
@@ -26,11 +24,8 @@ func choose() (uint64, error) {
 	if given := os.Getenv("KEYFERRY_SEED"); given != "" {
 		return strconv.ParseUint(given, 10, 64)
 	}
-	if os.Getenv("KEYFERRY_SOAK") != "" {
+	if os.Getenv("KEYFERRY_SOAK") != "" || os.Getenv("KEYFERRY_HISTORIES") != "" {
 		return rand.Uint64(), nil
 	}
-	commit, _ := exec.Command("git", "rev-parse", "HEAD").Output() // empty outside a repository, which is a fixed seed too
-	sum := fnv.New64a()
-	sum.Write(commit)
-	return sum.Sum64(), nil
+	return 1, nil
 }

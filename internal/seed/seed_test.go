@@ -5,12 +5,16 @@ import "testing"
 func TestChoose(t *testing.T) {
 	t.Setenv("KEYFERRY_SEED", "")
 	t.Setenv("KEYFERRY_SOAK", "")
+	t.Setenv("KEYFERRY_HISTORIES", "")
 	if a, b := For(t), For(t); a != b {
-		t.Errorf("two runs of one commit get %d and %d", a, b)
+		t.Errorf("two ordinary runs get %d and %d", a, b)
 	}
-	t.Setenv("KEYFERRY_SOAK", "500")
-	if a, b := For(t), For(t); a == b {
-		t.Errorf("two long runs both get %d", a)
+	for _, long := range []string{"KEYFERRY_SOAK", "KEYFERRY_HISTORIES"} {
+		t.Setenv(long, "500")
+		if a, b := For(t), For(t); a == b {
+			t.Errorf("two runs with %s both get %d", long, a)
+		}
+		t.Setenv(long, "")
 	}
 	t.Setenv("KEYFERRY_SEED", "7")
 	if got := For(t); got != 7 {

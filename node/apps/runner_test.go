@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/bubble"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -28,7 +29,7 @@ type stage struct {
 
 // playRunner runs f beside a runner, in a bubble.
 func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s *stage)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := &stage{runner: newRunner(), began: time.Now(), all: map[string]cluster.App{}, wait: map[string]string{}, fail: map[string]int{}}
 		for name, after := range after {
 			s.all[name] = cluster.App{Name: name, After: after, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "x"}}

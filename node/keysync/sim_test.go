@@ -5,28 +5,24 @@ import (
 	"os"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/seed"
 )
 
 // simulate runs f in a world, and closes it. What it does at random follows from a seed, which a failure shows.
 func simulate(t *testing.T, size simSize, f func(w *simWorld, r *rand.Rand)) {
-	seed, err := strconv.ParseUint(os.Getenv("SIM_SEED"), 10, 64)
-	if err != nil {
-		seed = rand.Uint64()
-	}
 	dir, err := os.MkdirTemp("/dev/shm", "keyferry-sim-") // in memory: there is no power that could fail
 	if err != nil {
 		dir = t.TempDir()
 	}
 	defer os.RemoveAll(dir)
-	synctest.Test(t, func(t *testing.T) {
-		t.Logf("repeat it with SIM_SEED=%d", seed)
+	bubble.Test(t, func(t *testing.T) {
 		w := newSimWorld(t, dir, size)
 		defer w.close()
-		f(w, rand.New(rand.NewPCG(seed, 0)))
+		f(w, rand.New(rand.NewPCG(seed.For(t), 0)))
 	})
 }
 
