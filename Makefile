@@ -10,12 +10,12 @@ PORT_BASE ?= 8440
 
 # What building and the demo need, and what the tests need on top of it.
 DEMO_PKGS := gcc libc6-dev softhsm2 opensc openssl
-TEST_PKGS := curl iproute2 libnss3 libnss3-tools jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 optional:opendnssec-enforcer-sqlite3
+TEST_PKGS := curl iproute2 libnss3 libnss3-tools gnutls-bin jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 optional:opendnssec-enforcer-sqlite3
 
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-model test-s3 race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-model test-s3 race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -143,6 +143,10 @@ screenshots: deps-test ## pictures of the pages to screenshots/, and the one in 
 	mkdir -p screenshots
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 	cp screenshots/coverage-light-1440.png docs/coverage.png
+
+# Building Keyferry needs no Node.js: the results are committed. With an unchanged lock file, they come out the same.
+assets: ## rebuild the font, icons and script libraries in assets/static from assets/vendor/package-lock.json (needs npm)
+	cd assets/vendor && npm ci --ignore-scripts && npm run vendor
 
 # Its version stays until somebody changes it: another one finds other things. It takes a minute of one core, which the tests
 # beside it do not miss.

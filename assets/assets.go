@@ -1,4 +1,4 @@
-// Package assets holds what WebConf is drawn with: HTML templates, and the stylesheet, font and icons that
+// Package assets holds what WebConf is drawn with: HTML templates, and the stylesheet, scripts, font and icons that
 // browsers fetch. All of it is embedded, so that the daemon is one file. What comes from other projects is
 // copied here by vendor/vendor.mjs and committed with its licence.
 package assets

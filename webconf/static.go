@@ -10,12 +10,13 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/keyferry/keyferry/assets"
 	"github.com/labstack/echo/v4"
 )
 
-// static is what browsers fetch beside pages, held in memory and compressed once. The address contains
+// static is what browsers fetch beside pages, held in memory and compressed at first use. The address contains
 // a hash of all of it, so browsers may keep it for ever.
 type static struct {
 	hash  string
@@ -25,7 +26,7 @@ type static struct {
 type staticContent struct {
 	kind   string
 	plain  []byte
-	zipped []byte // nil where that saves nothing
+	zipped func() []byte // returns nil where that saves nothing
 }
 
 func newStatic() (*static, error) {
@@ -50,18 +51,19 @@ func newStatic() (*static, error) {
 }
 
 func newContent(name string, b []byte) staticContent {
-	c := staticContent{kind: kinds[path.Ext(name)], plain: b}
-	if path.Ext(name) == ".woff2" { // compressed in itself
-		return c
-	}
-	var z bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&z, gzip.BestCompression) // the level is right
-	w.Write(b)
-	w.Close()
-	if z.Len() < len(b) {
-		c.zipped = z.Bytes()
-	}
-	return c
+	return staticContent{kind: kinds[path.Ext(name)], plain: b, zipped: sync.OnceValue(func() []byte {
+		if path.Ext(name) == ".woff2" { // compressed in itself
+			return nil
+		}
+		var z bytes.Buffer
+		w, _ := gzip.NewWriterLevel(&z, gzip.BestCompression) // the level is right
+		w.Write(b)
+		w.Close()
+		if z.Len() >= len(b) {
+			return nil
+		}
+		return z.Bytes()
+	})}
 }
 
 // kinds are the types of our files, whatever the machine's own table says.
@@ -86,9 +88,9 @@ func staticFile(c *call) error {
 		h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
 	body := f.plain
-	if f.zipped != nil && strings.Contains(c.Request().Header.Get("Accept-Encoding"), "gzip") {
+	if strings.Contains(c.Request().Header.Get("Accept-Encoding"), "gzip") && f.zipped() != nil {
 		h.Set("Content-Encoding", "gzip")
-		body = f.zipped
+		body = f.zipped()
 	}
 	return c.Blob(http.StatusOK, f.kind, body)
 }

@@ -91,7 +91,7 @@ func TestIcons(t *testing.T) {
 
 // TestLicences: what others made comes with its licence.
 func TestLicences(t *testing.T) {
-	for name, want := range map[string]string{"inter.LICENSE.txt": "SIL Open Font License", "icons.LICENSE.txt": "MIT License"} {
+	for name, want := range map[string]string{"inter.LICENSE.txt": "SIL Open Font License", "icons.LICENSE.txt": "MIT License", "pkijs.LICENSE.txt": "Redistribution and use"} {
 		b, err := fs.ReadFile(assets.Static(), name)
 		if err != nil || !bytes.Contains(b, []byte(want)) {
 			t.Errorf("%s: %v", name, err)

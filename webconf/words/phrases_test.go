@@ -54,7 +54,7 @@ func TestPlainWords(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, f := range files {
-			if !strings.HasSuffix(f.Name(), ".html") && !strings.HasSuffix(f.Name(), ".js") {
+			if !strings.HasSuffix(f.Name(), ".html") && !strings.HasSuffix(f.Name(), ".js") || f.Name() == "pkijs.js" { // not our words
 				continue
 			}
 			text, err := fs.ReadFile(dir, f.Name())
