@@ -3,6 +3,8 @@ package webconf
 import (
 	"encoding/base64"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
@@ -14,12 +16,16 @@ const importKeyScript = "importkey.js"
 
 // The page that imports a private key. Its script wraps the key for the HSM, so the server never has it in plaintext.
 type importKeyView struct {
-	Slot, Node string
-	Transport  string   // the key for which it is wrapped, base64
-	Fields     []string // that the script fills in
-	Kinds      []choice // what the key can be for
-	Escrow     bool     // it can be kept in escrow, too
+	Slot, Node      string
+	Transport       string   // the key for which it is wrapped, base64
+	Fields          []string // that the script fills in
+	MaxCertificates int      // bytes of PEM
+	Kinds           []choice // what the key can be for
+	Escrow          bool     // it can be kept in escrow, too
 }
+
+// keyFileFields are filled in by the script. The page is never shown with them again.
+var keyFileFields = []string{"ephemeral", "package_key", "blob", "public", "certificates", "others"}
 
 func importKeyPage(c *call) error { return showImportKey(c, newForm("key", nil)) }
 
@@ -34,12 +40,22 @@ func showImportKey(c *call, f *form) error {
 
 func newImportKeyPage(s *cluster.State, slot, node string, transport []byte, f *form) page {
 	return page{Name: "importkey", Title: "Import private key into " + slot, Nav: "/slots", Crumbs: []crumb{{"PKCS#11 slots", "/slots"}, {"Slot " + slot, paths.Slot(slot)}}, Form: f, Script: importKeyScript,
-		Data: importKeyView{slot, node, base64.StdEncoding.EncodeToString(transport), []string{"ephemeral", "package_key", "blob", "public"}, keyKinds(s.Slots[slot], func(kind string) string { return kind }, f.Value("use")), s.Escrow.ActiveMaster() != ""}}
+		Data: importKeyView{slot, node, base64.StdEncoding.EncodeToString(transport), keyFileFields, maxKeyCertificates, importKinds(s.Slots[slot], f.Value("use")), s.Escrow.ActiveMaster() != ""}}
+}
+
+// importKinds are what an imported key can be for. The first choice leaves that to its certificate.
+func importKinds(slot cluster.Slot, chosen string) []choice {
+	kinds := keyKinds(slot, func(kind string) string { return kind }, chosen)
+	if len(kinds) == 0 {
+		return nil
+	}
+	kinds[0].Chosen = kinds[0].Value == chosen
+	return slices.Insert(kinds, 0, choice{"", "As in its certificate, or else " + purposeWords[kinds[0].Value], chosen == ""})
 }
 
 func importKey(c *call) error {
 	slot := c.Param("label")
-	f := c.readForm("key", "ephemeral", "package_key", "blob", "public") // the page is never shown with them again
+	f := c.readForm("key", keyFileFields...)
 	b := issuing.BroughtKey{NewKey: issuing.NewKey{Label: f.text("label"), Kind: f.text("use"), Escrow: f.text("escrow") != ""}}
 	for name, to := range map[string]*[]byte{"ephemeral": &b.Ephemeral, "package_key": &b.PackageKey, "blob": &b.Blob, "public": &b.Public} {
 		var err error
@@ -47,10 +63,41 @@ func importKey(c *call) error {
 			return invalid("the form has no encrypted key: allow JavaScript for this page, or use \"keyferry keys import\" on the node")
 		}
 	}
+	certificates := readKeyCertificates(f.secret("certificates"), b.Public)
+	if kind := certificates.kind(); kind != "" {
+		if b.Kind != "" && b.Kind != kind {
+			f.fail("use", "The certificate in the file is for another use: %s. Import the key for the use in its certificate.", purposeWords[kind])
+			return showImportKey(c, f)
+		}
+		b.Kind = kind
+	}
 	made, err := c.m.Issuing.Bring(c.Request().Context(), c.actor, slot, b)
 	if err != nil {
-		return c.again(f, "label", err, showImportKey)
+		return c.again(f, issuing.Field(err), err, showImportKey)
 	}
+	stored, left := certificates.store(c, made)
 	awaitCopies(c, slot, made.Fingerprint)
-	return c.done(paths.Certificate(slot, made.Fingerprint), fmt.Sprintf("The key %s was imported on %s. Delete the file and its backups.", made.Label, made.Node))
+	return reportImportedKey(c, made, stored, left, f.secret("others"))
+}
+
+// reportImportedKey leads to the page of the key's certificate, and says what is left in the file. others is the number of objects that are
+// neither key nor certificate; a program that sends the form without it may have left anything behind.
+func reportImportedKey(c *call, made issuing.Created, stored int, left []string, others string) error {
+	note := fmt.Sprintf("The key %s was imported on %s.", made.Label, made.Node)
+	switch {
+	case stored == 1:
+		note += " Its certificate was imported too."
+	case stored > 1:
+		note += fmt.Sprintf(" The %d certificates of its chain were imported too.", stored)
+	}
+	if others != "0" && others != "" {
+		left = append(left, "The file also contains other data, such as a secret key, a request or a revocation list, which was not imported.")
+	}
+	if len(left) == 0 && others == "0" {
+		note += " Delete the file and its backups."
+	}
+	if len(left) > 0 {
+		c.warn(strings.Join(left, " ") + " Keep the file until you have what you need from it.")
+	}
+	return c.done(paths.Certificate(made.Slot, made.Fingerprint), note)
 }

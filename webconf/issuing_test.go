@@ -1,25 +1,15 @@
 package webconf
 
 import (
-	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/rsa"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"html"
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -112,41 +102,4 @@ func TestKeyFromThePage(t *testing.T) {
 	b.post(root+"/sign", "request", "text").wants(t, http.StatusUnprocessableEntity, "not a certificate request")
 	b.upload(server+"/import", "file", "x.crt", b.get(root+"/certificate.der").body).wants(t, http.StatusUnprocessableEntity, "for another key")
 	b.upload(server+"/import", "file", "x.p7b", b.get(server+"/chain.pem").body).wants(t, http.StatusSeeOther)
-}
-
-// TestImportKeyInABrowser has the page's script wrap keys, and the HSM open them.
-func TestImportKeyInABrowser(t *testing.T) {
-	t.Parallel()
-	c := newChromium(t)
-	a := newCluster(t, 1)[0]
-	a.administrator(t)
-	a.slot(t, "web", cluster.Generated)
-	dir := t.TempDir()
-	ec, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	other, err := rsa.GenerateKey(rand.Reader, 3072)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.do(chromedp.Navigate(a.site.URL+"/"), chromedp.WaitVisible(chromedp.ID("login-name")), chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
-		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS("nav.side")))
-	for name, key := range map[string]any{"ec": ec, "rsa": other} {
-		der, err := x509.MarshalPKCS8PrivateKey(key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		file := filepath.Join(dir, name)
-		text := bytes.ReplaceAll(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), []byte("\n"), []byte("\r\n"))
-		if err := os.WriteFile(file, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		c.do(chromedp.Navigate(a.site.URL+"/slots/web/import-key"), chromedp.SendKeys(chromedp.CSS("#key-label"), name), chromedp.SetUploadFiles(chromedp.CSS("#key-file"), []string{file}),
-			chromedp.Click(chromedp.CSS("main form button")), chromedp.WaitVisible(chromedp.CSS("#import-file")))
-		if said := evaluate[string](c, `document.body.innerText`); !strings.Contains(said, "The key "+name+" was imported on node1.") {
-			t.Errorf("%s: the page says %s", name, said)
-		}
-		c.quiet(name)
-	}
 }

@@ -15,6 +15,10 @@ const (
 	// maxKeyList bounds the body that chooses keys for a package: 5,000 fingerprints are 340 kB.
 	maxKeyList = 512 << 10
 
+	// maxKeyCertificates bounds the certificates that come with a private key, in PEM: a chain of ten takes 25 kB. Even if each byte is
+	// escaped in the form, they fit into maxKeyList with the key.
+	maxKeyCertificates = 128 << 10
+
 	// maxKept bounds the forms that are kept until they are approved: there are 20 open requests of a person at most.
 	maxKept = 200
 

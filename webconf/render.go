@@ -79,6 +79,7 @@ type frame struct {
 	Banner  *situation.Problem
 	More    int // further problems
 	Notes   []string
+	Undone  []string // warnings about what the last action left undone
 
 	may func(cluster.Permission, string) bool // nil: nothing
 
@@ -186,7 +187,7 @@ func (c *call) frame(p page) frame {
 	if c.actor.Kind == "" {
 		return f
 	}
-	f.Account, f.Notes, f.may = c.actor.Name, c.flashes(), c.may
+	f.Account, f.Notes, f.Undone, f.may = c.actor.Name, c.flashes(), c.flashes(warnings), c.may
 	if c.m.StillMember() != nil {
 		f.Menu = []menuEntry{{"/removed", "This node", "status", false, 0, "", ""}}
 		return f

@@ -139,7 +139,7 @@ func slotRoutes() []route {
 		{get, "/slots/:label/new-key", cluster.MayManageKeys, newKeyPage, none},
 		{post, "/slots/:label/new-key", cluster.MayManageKeys, createKey, small},
 		{get, "/slots/:label/import-key", cluster.MayManageKeys, importKeyPage, none},
-		{post, "/slots/:label/import-key", cluster.MayManageKeys, importKey, small},
+		{post, "/slots/:label/import-key", cluster.MayManageKeys, importKey, chosen},
 
 		{get, "/activate", cluster.MayView, activatePage, none},
 		{post, "/activate", cluster.MayActivate, activateAll, small},

@@ -90,8 +90,8 @@ func (s *Server) API() http.Handler {
 	return s.router(apiRoutes(), (*call).fromSocket, apiError)
 }
 
-// What a page may load. policy allows no script at all; scriptPolicy is for the pages that talk to an authenticator,
-// and callPolicy for those that send files or keep themselves up to date. On none of them does anybody enter a password.
+// What a page may load. policy allows no script at all; scriptPolicy is for the pages that talk to an authenticator or read a key file,
+// and callPolicy for those that send files or keep themselves up to date. On none of them does anybody enter a code or the password of an account.
 const (
 	policy       = "default-src 'none'; style-src 'self'; img-src 'self'; font-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 	scriptPolicy = policy + "; script-src 'self'"

@@ -224,13 +224,19 @@ func (c *call) flash(text string) error {
 	return c.save()
 }
 
-// flashes are the lines kept for this page.
-func (c *call) flashes() []string {
+// warnings is the kind of flashes about something that was left undone.
+const warnings = "warnings"
+
+// warn adds a warning to the flash that follows.
+func (c *call) warn(text string) { c.session.AddFlash(text, warnings) }
+
+// flashes are the lines kept for this page: notes, or those of another kind.
+func (c *call) flashes(kind ...string) []string {
 	var lines []string
 	if c.session == nil || c.actor.Kind == "" || byItself(c.Request()) {
 		return nil
 	}
-	for _, f := range c.session.Flashes() {
+	for _, f := range c.session.Flashes(kind...) {
 		lines = append(lines, f.(string))
 	}
 	if len(lines) > 0 {

@@ -1,0 +1,81 @@
+// Reads PKCS #12 (RFC 7292). The bags are walked here, because PKI.js rejects a whole file for one bag that it does not know.
+import { AuthenticatedSafe, ContentInfo, EncryptedData, PFX, PKCS8ShroudedKeyBag, sha1, sha256, sha384, sha512 } from "./pkijs.js";
+import { Refusal, bytes, children, decode, octets, unsupported } from "./importkey-parts.js";
+import { WrongPassword, iterationsOf } from "./importkey-password.js";
+
+const [keyBag, encryptedKeyBag, certificateBag, nestedBag] = [1, 2, 3, 6].map((n) => "1.2.840.113549.1.12.10.1." + n);
+const x509 = "1.2.840.113549.1.9.22.1";
+const certificatesAre = "The certificates in the file are";
+
+const hashes = { "1.3.14.3.2.26": ["SHA-1", sha1], "2.16.840.1.101.3.4.2.1": ["SHA-256", sha256], "2.16.840.1.101.3.4.2.2": ["SHA-384", sha384], "2.16.840.1.101.3.4.2.3": ["SHA-512", sha512] };
+const otherChecks = { "1.2.840.113549.1.5.14": "PBMAC1", "1.2.840.113549.2.5": "MD5", "2.16.840.1.101.3.4.2.4": "SHA-224" };
+
+// macKey is appendix B.2 for a key as long as the hash. PKI.js has it too, but cannot express the absent password of Windows and GnuTLS.
+const macKey = (hash, salt, password, iterations) => {
+  const repeated = (b) => Uint8Array.from({ length: hash.blockLen * Math.ceil(b.length / hash.blockLen) }, (_, i) => b[i % b.length]);
+  let key = bytes(repeated([3]), repeated(salt), repeated(password));
+  for (let i = 0; i < iterations; i++) key = hash(key);
+  return key;
+};
+
+// macFits reports whether the integrity check of the file succeeds with the password.
+const macFits = async ({ mac, macSalt, iterations = 1 }, content, password) => {
+  const id = mac.digestAlgorithm.algorithmId;
+  if (!hashes[id]) throw unsupported(`The integrity check of the file uses ${otherChecks[id] ?? "the algorithm " + id}`);
+  const [name, hash] = hashes[id];
+  const utf16 = (password.text + "\0").split("").flatMap((c) => [c.charCodeAt(0) >> 8, c.charCodeAt(0) & 0xff]);
+  for (const encoded of password.text ? [utf16] : [utf16, []]) {
+    password.spend(iterations);
+    const key = await crypto.subtle.importKey("raw", macKey(hash, octets(macSalt), encoded, iterations), { name: "HMAC", hash: name }, false, ["verify"]);
+    if (await crypto.subtle.verify("HMAC", key, octets(mac.digest), content)) return true;
+  }
+  return false;
+};
+
+// bagsIn lists the type and the value of each bag in a SafeContents.
+const bagsIn = (safe) =>
+  children(safe).flatMap((bag) => {
+    const [type, value] = [children(bag)[0].getValue(), children(children(bag)[1])[0]];
+    if (type === nestedBag) return bagsIn(value);
+    return { type, value: type === encryptedKeyBag ? new PKCS8ShroudedKeyBag({ schema: value }) : value };
+  });
+
+const addBags = async (bags, password, found) => {
+  for (const { type, value } of bags) {
+    if (type === keyBag) found.keys.push(value);
+    else if (type === encryptedKeyBag) found.keys.push(await password.openKey(value));
+    else if (type === certificateBag && children(value)[0].getValue() === x509) found.addCertificate(decode(octets(children(children(value)[1])[0])));
+    else found.others++;
+  }
+};
+
+// readPKCS12 adds the contents of a file to found.
+export const readPKCS12 = async (element, password, found) => {
+  const { authSafe, macData } = new PFX({ schema: element });
+  if (authSafe.contentType !== ContentInfo.DATA) throw unsupported("The PKCS #12 file is signed with a public key");
+  const content = octets(authSafe.content);
+  const bags = [], encrypted = [];
+  for (const part of new AuthenticatedSafe({ schema: decode(content) }).safeContents) {
+    if (part.contentType === ContentInfo.DATA) bags.push(...bagsIn(decode(octets(part.content))));
+    else if (part.contentType === ContentInfo.ENCRYPTED_DATA) encrypted.push(new EncryptedData({ schema: part.content }).encryptedContentInfo);
+    else throw unsupported("The PKCS #12 file is encrypted for a public key");
+  }
+  // The ciphers come first, so that nobody is asked for a password in vain.
+  for (const { type, value } of bags) if (type === encryptedKeyBag) iterationsOf(value.encryptionAlgorithm, "The key is");
+  for (const part of encrypted) iterationsOf(part.contentEncryptionAlgorithm, certificatesAre);
+
+  const intact = macData && (await macFits(macData, content, password));
+  let opened = true;
+  try {
+    await addBags(bags, password, found);
+    for (const part of encrypted) await addBags(bagsIn(await password.open(part, certificatesAre)), password, found);
+  } catch (error) {
+    if (!(error instanceof WrongPassword) || !(macData || password.accepted)) throw error;
+    opened = false;
+  }
+  if (opened && (intact || !macData)) return;
+  // The password is wrong only if neither the integrity check nor any cipher accepts it.
+  if (intact) throw unsupported("The password is correct, but a part of the file is encrypted with a second password or another encoding of this one");
+  if (password.accepted) throw new Refusal("The password is correct, but the file is damaged or has a second password. Get a new copy, or try “keyferry keys import” on the node.");
+  throw new WrongPassword(password.text, "The password is wrong.");
+};
