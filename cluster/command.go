@@ -101,6 +101,7 @@ var kinds = map[string]kind{
 	"signing.revoke":      {func() Command { return new(RevokeSigningClient) }, 3, MayManageKeys, false},
 	"signing.resume":      {func() Command { return new(ResumeSigningClient) }, 4, MayManageKeys, false},
 	"signing.report":      {func() Command { return new(ReportSigned) }, 3, MayReport, true},
+	"certificate.keep":    {func() Command { return new(KeepCertificate) }, 4, MayReport, true},
 	"act.begin":           {func() Command { return new(BeginAct) }, 1, "", true},
 	"act.end":             {func() Command { return new(EndAct) }, 1, MayEndAct, true},
 	"act.record":          {func() Command { return new(RecordAct) }, 1, MayReport, true},

@@ -194,6 +194,7 @@ func TestAuthorization(t *testing.T) {
 		"app.put":             {&PutApp{App: App{Name: "nginx", Restart: Restart{Kind: RestartNone}}}, operators},
 		"app.remove":          {&RemoveApp{Name: "ejbca"}, operators},
 		"app.run":             {&ReportRun{App: "ejbca", Run: Run{OK: true}}, nodes},
+		"certificate.keep":    {&KeepCertificate{CertificateRecord{Slot: "payments", Key: "key-1", As: KeptPurpose}}, nodes},
 		"app.turn":            {&TakeTurn{App: "ejbca", Way: TurnSafe, Seconds: 150}, nodes},
 		signingAdd:            {&AddSigningClient{Client: testClient("build")}, operators},
 		"signing.resume":      {&ResumeSigningClient{Name: "build", Slot: "payments"}, operators},

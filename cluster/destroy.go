@@ -106,6 +106,7 @@ func (s *State) destroy(d Destruction) error {
 	}
 	fp := d.Key.Fingerprint
 	s.Destroyed = with(s.Destroyed, d.Name(), d)
+	s.forgetCertificates(d.Slot, fp)
 	if _, accepted := s.Acceptance(d.Slot, fp); accepted {
 		s.forgetAccepted(acceptedName(d.Slot, fp))
 	}

@@ -113,6 +113,10 @@ func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 			acts = append(acts, modeChange()...)
 		}
 		return acts
+	case certificateImport, certificateIssue:
+		if s.Protocol() >= ProtocolRecords && c.changesPurpose(s) {
+			return slices.Clone(purposeActs)
+		}
 	case slotSetMode: // the token gets another code
 		return []string{slotChangeCode}
 	case seatRemove:

@@ -118,6 +118,9 @@ func (s *State) encode(to io.Writer) error {
 	for _, f := range s.Forced {
 		w.put(record{Type: "forced", Value: f})
 	}
+	for _, r := range s.Certificates {
+		w.put(record{Type: "certificate", Value: r})
+	}
 	s.encodeLost(w)
 	s.encodeBackup(w)
 	if !s.Escrow.IsZero() {
@@ -264,6 +267,8 @@ func (r *reader) record(n int, line []byte) error {
 		return add(&s.Checkpoints, raw.Value, nil)
 	case "forced":
 		return add(&s.Forced, raw.Value, nil)
+	case "certificate":
+		return add((*[]CertificateRecord)(&s.Certificates), raw.Value, nil)
 	case "accepted":
 		return set(&s.Accepted, raw.Key, raw.Value)
 	case "signer":

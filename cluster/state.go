@@ -43,6 +43,8 @@ type State struct {
 
 	Accepted map[string]Acceptance `json:"accepted,omitempty" since:"3"` // by fingerprint and slot: keys that cannot travel, and stay where they are on purpose
 
+	Certificates CertificateRecords `json:"certificates,omitempty" since:"4"` // what tokens do not keep about the certificates of keys
+
 	SigningClients map[string]SigningClient `json:"signing_clients,omitempty" since:"3"` // by name: programs that have digests signed
 
 	Forced []Forced          `json:"forced,omitempty" since:"2"` // each time that a node was forced to rule, oldest first

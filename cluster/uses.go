@@ -9,22 +9,23 @@ var usesOf = map[string]func(kind string) []string{
 	keyCreate: func(kind string) []string { return []string{newKey + kind} },
 	keyImport: func(kind string) []string { return []string{kind} },
 
-	certificateIssue:      UsesOfKey,
-	"certificate.request": UsesOfKey,
-	certificateImport:     UsesOfKey,
-	syncBuild:             UsesOfKey,
-	syncRelease:           UsesOfKey,
-	"sync.import":         UsesOfKey,
-	"package.record":      UsesOfKey,
-	keysRestore:           UsesOfKey,
-	backupRestore:         UsesOfKey,
+	certificateIssue:   UsesOfKey,
+	certificateRequest: UsesOfKey,
+	certificateImport:  UsesOfKey,
+	syncBuild:          UsesOfKey,
+	syncRelease:        UsesOfKey,
+	"sync.import":      UsesOfKey,
+	"package.record":   UsesOfKey,
+	keysRestore:        UsesOfKey,
+	backupRestore:      UsesOfKey,
 }
 
 const (
-	keyCreate         = "key.create"
-	keyImport         = "key.import"
-	certificateImport = "certificate.import"
-	escrowCreate      = "escrow.create"
+	keyCreate          = "key.create"
+	keyImport          = "key.import"
+	certificateImport  = "certificate.import"
+	certificateRequest = "certificate.request"
+	escrowCreate       = "escrow.create"
 )
 
 // CheckUses refuses what the slot is not for that cmd is about. What a node does automatically passes: it copies keys that the slot has, as
@@ -62,7 +63,7 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 
 // turns reports whether a certificate makes a key one of another kind. That is like creating such a key.
 func (c *BeginAct) turns(s *State, kind string) bool {
-	certifies := c.Act == certificateIssue || c.Act == certificateImport || c.Act == "certificate.request"
+	certifies := c.Act == certificateIssue || c.Act == certificateImport || c.Act == certificateRequest
 	keys := c.Keys.Items()
 	return certifies && len(keys) == 1 && s.KeyKind(c.Slot, keys[0].Fingerprint) != kind
 }

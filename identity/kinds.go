@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/smallstep/pkcs7"
+	"github.com/keyferry/keyferry/internal/certs"
 )
 
 // How the content of some structures begins in DER.
@@ -52,7 +52,7 @@ func sortOut(b *pem.Block) ([]*pem.Block, error) {
 }
 
 func kindOf(b *pem.Block) string {
-	if _, err := x509.ParseCertificate(b.Bytes); err == nil || strings.Contains(err.Error(), "negative serial number") { // which its reader says
+	if _, err := certs.Parse(b.Bytes); err == nil { // also one that crypto/x509 refuses, which its reader says
 		return typeCertificate
 	}
 	if _, err := x509.ParseCertificateRequest(b.Bytes); err == nil {
@@ -78,15 +78,23 @@ func kindOf(b *pem.Block) string {
 }
 
 func inPKCS7(der []byte) ([]*pem.Block, error) {
-	p, err := pkcs7.Parse(der)
+	found, err := certs.InPKCS7(der)
 	if err != nil {
 		return nil, fmt.Errorf("the PKCS #7 file cannot be read: %w", err)
 	}
-	if len(p.Certificates) == 0 {
+	if len(found) == 0 {
 		return nil, errors.New("this PKCS #7 file contains no certificate: export the certificate again")
 	}
+	var named []*x509.Certificate // only to put them in order
+	for _, der := range found {
+		c, err := certs.Parse(der)
+		if err != nil {
+			return nil, errors.New("a certificate in the PKCS #7 file is damaged: get the file again")
+		}
+		named = append(named, &x509.Certificate{Raw: der, RawSubject: c.Subject, RawIssuer: c.Issuer})
+	}
 	var list []*pem.Block
-	for _, c := range issuersLast(p.Certificates) {
+	for _, c := range issuersLast(named) {
 		list = append(list, &pem.Block{Type: typeCertificate, Bytes: c.Raw})
 	}
 	return list, nil

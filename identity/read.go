@@ -66,6 +66,9 @@ func Certificates(b []byte) ([]*x509.Certificate, error) {
 	return issuersLast(all), nil
 }
 
+// CertificatesDER is Certificates without reading or ordering them, so it also finds those that crypto/x509 refuses.
+func CertificatesDER(b []byte) ([][]byte, error) { return only(typeCertificate, b) }
+
 // PEM is a file as people save it in the plain PEM that crypto/tls reads, keys included. What is in no known form is returned
 // as it is.
 func PEM(b []byte) []byte {

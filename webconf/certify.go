@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/pem"
 	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -158,31 +157,6 @@ func requestPEM(der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}))
 }
 
-// importCertificate takes a certificate as a file or as text.
-func importCertificate(c *call) error {
-	r := c.Request()
-	if err := r.ParseMultipartForm(maxForm); err != nil {
-		return invalid("the form data is malformed")
-	}
-	f := c.readForm("import")
-	content := []byte(f.text("text"))
-	if file, _, err := r.FormFile("file"); err == nil {
-		defer file.Close()
-		if content, err = io.ReadAll(file); err != nil {
-			return err
-		}
-	}
-	slot, fp := c.theKey()
-	if len(content) == 0 {
-		f.fail("file", "Choose the file that the CA sent, or paste its text.")
-		return showCertify(c, f)
-	}
-	if err := c.m.Issuing.Import(r.Context(), c.actor, slot, fp, content); err != nil {
-		return c.again(f, "file", err, showCertify)
-	}
-	return c.done(paths.Certificate(slot, fp), "The certificate was imported. It is stored with the key.")
-}
-
 // certificateFile sends the certificate of a key, or its whole chain.
 func certificateFile(c *call) error {
 	slot, fp := c.theKey()
@@ -288,17 +262,4 @@ func apiRequestCertificate(c *call, w issuing.Wanted) (map[string]string, error)
 	}
 	der, err := c.m.Issuing.Request(c.Request().Context(), c.actor, slot, fp, w)
 	return map[string]string{"request": requestPEM(der)}, err
-}
-
-func apiImportCertificate(c *call, q struct {
-	File []byte `json:"file"` // as the CA sent it
-}) (issuing.Status, error) {
-	slot, fp, err := c.findKey()
-	if err == nil {
-		err = c.m.Issuing.Import(c.Request().Context(), c.actor, slot, fp, q.File)
-	}
-	if err != nil {
-		return issuing.Status{}, err
-	}
-	return apiCertificate(c)
 }

@@ -31,13 +31,13 @@ func issuingPages(v *situation.Situation, text string) []page {
 	refused.fail("signer", "%s", text)
 	brought := failed("import", text)
 	brought.fail("file", "%s", text)
-	return []page{
+	return append(recordPages(v.Now, text), []page{
 		newKeyForm(v, "Slot01", []issuing.KeyType{{Name: "ec-p256", Words: "EC P-256"}, {Name: text, Words: text}}, newForm("key", map[string]string{"certificate": "yes"})),
 		newKeyForm(v, text, nil, failed("key", text)),
 		newImportKeyPage(v.State, "Slot01", v.Node, []byte("point"), newForm("key", nil)), newImportKeyPage(v.State, text, text, []byte(text), failed("key", text)),
 		newCertifyPage(key, cas, nil, ""), newCertifyPage(key, cas, asked, "-----BEGIN CERTIFICATE REQUEST-----\n"+text), newCertifyPage(done, nil, nil, ""), newCertifyPage(key, nil, refused, ""), newCertifyPage(done, cas, brought, ""),
 		newCertifyPage(ca, nil, failed("sign", text), "").signed(text),
-	}
+	}...)
 }
 
 // TestCertificateProblems says what is urgent, and gathers what is not.

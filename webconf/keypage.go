@@ -22,7 +22,8 @@ type keyView struct {
 	Named   bool   // the key has not the same label and ID on all nodes
 	Decide  []situation.Decision
 	Tasks   []issuing.Task // about its certificate
-	Escrow  bool           // it can be taken into escrow here
+	Request *issuing.PendingRequest
+	Escrow  bool // it can be taken into escrow here
 
 	BackedUp backedup.Fallback
 	Sealing  string // what it waits for before it is sealed
@@ -52,7 +53,11 @@ func showKey(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/coverage", Form: f, Crumbs: []crumb{{"Key coverage", "/coverage"}}, Data: newKeyView(c.look(), d)})
+	v := newKeyView(c.look(), d)
+	if v.Request, err = c.pendingRequest(); err != nil {
+		return err
+	}
+	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/coverage", Form: f, Crumbs: []crumb{{"Key coverage", "/coverage"}}, Data: v})
 }
 
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {

@@ -161,23 +161,6 @@ certificate and its chain are written to standard output. Use - to read standard
 	return c
 }
 
-func (a *app) keysImportCertificate() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "import-certificate SLOT KEY FILE",
-		Short: "Import the certificate that a CA has signed",
-		Long: `Import the certificate that a CA has signed for a key, alone or with its chain, in PEM, DER or PKCS #7.
-Certificates of issuers can be imported later. Use - to read standard input.`,
-		Args: cobra.ExactArgs(3),
-		RunE: func(c *cobra.Command, args []string) error {
-			file, err := readCertificateFile(args[2])
-			if err != nil {
-				return err
-			}
-			return a.showCertificate(post[issuing.Status](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/import", map[string][]byte{"file": file}))
-		},
-	})
-}
-
 // readCertificateFile reads a file, or standard input, and nothing that is too large for a certificate.
 func readCertificateFile(path string) ([]byte, error) {
 	const most = 128 << 10
@@ -234,6 +217,7 @@ func (a *app) keysCertificate() *cobra.Command {
 func (a *app) showCertificate(s issuing.Status, err error) error {
 	return a.show(s, err, func(row func(...any)) {
 		row("Key", s.Label+" in slot "+s.Slot)
+		defer recordRows(s, row)
 		if len(s.Chain) == 0 {
 			row("Certificate", "none")
 			if s.Waits {

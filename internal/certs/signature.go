@@ -93,7 +93,7 @@ func (c *Certificate) SelfSigned() bool {
 	}
 	err := c.CheckSignature(c)
 	if e, ok := errors.AsType[*AlgorithmError](err); ok {
-		return e.Refused || Authority{KeyID: c.Extensions.Authority().KeyID}.Matches(c)
+		return e.Refused || c.LooksSelfSigned()
 	}
 	return err == nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/internal/reconcile"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -62,6 +63,9 @@ func Digest(der []byte) string {
 // aside is appended to the label of a certificate that a later one has taken; see reconcile.Aside.
 const aside = " (earlier)"
 
+// IsAside reports whether a label is that of a certificate which has lost its own to a later one.
+func IsAside(label string) bool { return strings.HasSuffix(label, aside) }
+
 // Label returns the name by which entries know the label of a certificate.
 func Label(text string) reconcile.Name {
 	if taken, is := strings.CutSuffix(text, aside); is {
@@ -89,14 +93,14 @@ func name(b []byte) reconcile.Name {
 
 // names returns the digests of the subject of a certificate and, unless it is self-signed, of its issuer.
 func names(der []byte) (subject, by string) {
-	n, err := pubkey.CertificateNames(der)
+	subject, by, root := certs.Links(der)
 	switch {
-	case err != nil:
+	case subject == "":
 		return "", ""
-	case bytes.Equal(n.Subject, n.Issuer):
-		return name(n.Subject).Digest, ""
+	case root:
+		return name([]byte(subject)).Digest, ""
 	}
-	return name(n.Subject).Digest, name(n.Issuer).Digest
+	return name([]byte(subject)).Digest, name([]byte(by)).Digest
 }
 
 // Adaptation returns the writes that turn a key from one entry into another. have is the key on the token with its certificates,

@@ -139,6 +139,9 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	err = i.change(ctx, slot, "a key from a file was stored", act, func(ctx context.Context) error {
 		i.slots.Intend(made.Fingerprint, what)
 		err := b.unwrap(ctx, token, transport, key)
+		if err == nil && b.Kind != "" {
+			i.settle(ctx, slot, made.Fingerprint)
+		}
 		if err == nil && b.Escrow {
 			err = i.keepBrought(ctx, act, slot, token, b.Public, what)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -20,7 +21,7 @@ import (
 // next proposes what a certificate contains: the same as the one before, or the subject that was written to the token.
 func (h held) next() Wanted {
 	if len(h.chain) > 0 {
-		return wantedBy(h.chain[0])
+		return wantedBy(standard(h.chain[0]))
 	}
 	w := Wanted{Name: clipped(hsm.Shown(h.key.Label), maxCommonName)}
 	if n, err := subjectOf(h.key.PublicStored.Subject); err == nil && n.CommonName != "" {
@@ -60,7 +61,7 @@ func (i *Issuing) Issue(ctx context.Context, actor cluster.Actor, slot, fingerpr
 		return err
 	}
 	o.nameServer(h)
-	if len(h.chain) > 0 && hashOf(h.chain[0]) != strings.ToLower(o.Replaces) {
+	if len(h.chain) > 0 && h.current() != strings.ToLower(o.Replaces) {
 		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: fmt.Sprintf("nothing was done: the key already has a certificate, valid until %s. Check it first, then replace it", day(h.chain[0].NotAfter))})
 	}
 	if node := i.certifiedOn(slot, fingerprint); len(h.chain) == 0 && node != "" {
@@ -75,12 +76,12 @@ func (i *Issuing) Issue(ctx context.Context, actor cluster.Actor, slot, fingerpr
 	if err != nil {
 		return err
 	}
-	by, issuer, above, who, signs := h, t, []*x509.Certificate(nil), "itself", ""
+	by, issuer, above, who, signs := h, t, []*certs.Certificate(nil), "itself", ""
 	if o.IssuerKey != "" {
 		if by, err = i.issuer(ctx, actor, o, t, now); err != nil {
 			return err
 		}
-		issuer, above, who, signs = by.chain[0], by.chain, fmt.Sprintf("key %q in slot %q", by.key.Name(), by.slot), by.slot
+		issuer, above, who, signs = standard(by.chain[0]), by.chain, fmt.Sprintf("key %q in slot %q", by.key.Name(), by.slot), by.slot
 	}
 	signer, err := keyforms.Signer(by.token, by.key)
 	if err != nil {
@@ -93,7 +94,7 @@ func (i *Issuing) Issue(ctx context.Context, actor cluster.Actor, slot, fingerpr
 		if err != nil {
 			return err
 		}
-		return h.store(ctx, append([]*x509.Certificate{c}, above...))
+		return h.store(ctx, append([]*certs.Certificate{c}, above...))
 	})
 }
 
@@ -118,11 +119,11 @@ func (i *Issuing) issuer(ctx context.Context, actor cluster.Actor, o Order, t *x
 		return held{}, err
 	}
 	switch {
-	case len(by.chain) == 0 || !by.chain[0].IsCA:
+	case len(by.chain) == 0 || !by.chain[0].IsCA():
 		return held{}, acts.Refuse("the key %q has no CA certificate, so it cannot sign others", by.key.Name())
 	case now.After(by.chain[0].NotAfter):
 		return held{}, acts.Refuse("the certificate of the CA key %q expired on %s: renew it first", by.key.Name(), day(by.chain[0].NotAfter))
-	case o.Use == ForCA && by.chain[0].MaxPathLen == 0 && by.chain[0].MaxPathLenZero:
+	case o.Use == ForCA && by.chain[0].Extensions.PathLength() == 0:
 		return held{}, acts.Refuse("the CA key %q is itself an intermediate CA that may not certify other CAs: choose the root", by.key.Name())
 	}
 	if t.NotAfter.After(by.chain[0].NotAfter) {
@@ -155,7 +156,10 @@ func (i *Issuing) Request(ctx context.Context, actor cluster.Actor, slot, finger
 		if request, err = w.request(signer, i.h.Now()); err == nil && len(h.chain) == 0 && h.key.PublicObject {
 			i.expect(ctx, h.token, h.key, w.subject())
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return i.keepRequest(ctx, h, request)
 	})
 	return request, err
 }

@@ -106,6 +106,9 @@ func (i *Issuing) Create(ctx context.Context, actor cluster.Actor, slot string, 
 	}
 	return i.Generate(ctx, slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		i.slots.Intend(keyforms.Fingerprint(key), what)
+		if n.Kind != "" {
+			i.settle(ctx, slot, keyforms.Fingerprint(key))
+		}
 		if !n.Uncertified {
 			i.expect(ctx, token, key, pkix.Name{CommonName: clipped(spec.Label, maxCommonName)})
 		}

@@ -3,7 +3,6 @@ package issuing
 import (
 	"bytes"
 	"context"
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +10,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/internal/entries"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/pubkey"
@@ -18,12 +19,14 @@ import (
 
 // A held key is one on this node's token, with what else is there.
 type held struct {
+	node    *Issuing
 	slot    string
 	token   *hsm.Token
 	objects hsm.Objects
 	key     hsm.Key
-	chain   []*x509.Certificate // its certificate, and those of the issuers above it; none without a certificate
-	missing string              // the issuer whose certificate would come next
+	chain   []*certs.Certificate // its certificate and the verified issuers above it, also expired ones; none without a certificate
+	missing string               // the issuer whose certificate would come next
+	broken  error                // why a certificate of that name on the token is not the issuer
 }
 
 // find looks a key up on this node's token, by its fingerprint.
@@ -40,12 +43,16 @@ func (i *Issuing) find(ctx context.Context, slot, fingerprint string) (held, err
 	if at < 0 {
 		return held{}, acts.Refuse("%s does not have the key in slot %q: do this on a node that has it", i.h.Name(), slot)
 	}
-	h := held{slot: slot, token: token, objects: o, key: o.Keys[at]}
+	h := held{node: i, slot: slot, token: token, objects: o, key: o.Keys[at]}
 	if h.key.Class != hsm.PrivateKey || len(h.key.Public) == 0 {
 		return held{}, acts.Refuse("this key cannot have a certificate: it is a secret key, or its public key is not on the token")
 	}
 	if own := h.own(); own != nil {
-		h.chain, h.missing = chainOf(own, h.all(), i.h.Now())
+		chain := h.chainOf(own, nil)
+		h.chain, h.broken = chain.Certificates, chain.Reason
+		if !chain.Complete {
+			h.missing = chain.Last().Issuer.String()
+		}
 	}
 	return h, nil
 }
@@ -55,29 +62,27 @@ func (h held) named() cluster.ActKey {
 	return cluster.ActKey{Fingerprint: keyforms.Fingerprint(h.key), Label: keyforms.Packaged(h.key).Label}
 }
 
-// all are the certificates on the token that can be read.
-func (h held) all() []*x509.Certificate {
-	var list []*x509.Certificate
+// all returns the certificates on the token that can be read.
+func (h held) all() (list []*certs.Certificate) {
 	for _, c := range h.objects.Certificates {
-		if x, err := x509.ParseCertificate(c.DER); err == nil {
+		if x, err := certs.Parse(c.DER); err == nil {
 			list = append(list, x)
 		}
 	}
 	return list
 }
 
-// own is the certificate of the key; of several, the one that is valid for the longest time.
-func (h held) own() *x509.Certificate {
-	var own *x509.Certificate
+// own returns the certificate of the key; of several, the one that is valid for the longest time.
+func (h held) own() (own *certs.Certificate) {
 	for _, c := range h.beside() {
-		if x, err := x509.ParseCertificate(c.DER); err == nil && h.isFor(c.DER) && (own == nil || x.NotAfter.After(own.NotAfter)) {
+		if x, err := certs.Parse(c.DER); err == nil && h.isFor(c.DER) && (own == nil || x.NotAfter.After(own.NotAfter)) {
 			own = x
 		}
 	}
 	return own
 }
 
-// beside are the certificates with the ID of the key.
+// beside returns the certificates with the ID of the key.
 func (h held) beside() []hsm.Certificate {
 	return slices.DeleteFunc(slices.Clone(h.objects.Certificates), func(c hsm.Certificate) bool { return !bytes.Equal(c.ID, h.key.ID) })
 }
@@ -87,47 +92,82 @@ func (h held) isFor(der []byte) bool {
 	return err == nil && bytes.Equal(public.DER(), h.key.Public)
 }
 
-// chainOf finds the issuers above a certificate, up to a root. missing is the issuer of the last one, where nobody has its certificate.
-func chainOf(c *x509.Certificate, all []*x509.Certificate, now time.Time) (chain []*x509.Certificate, missing string) {
-	const most = 10
-	for chain = []*x509.Certificate{c}; len(chain) < most; {
-		last := chain[len(chain)-1]
-		if bytes.Equal(last.RawIssuer, last.RawSubject) {
-			return chain, ""
-		}
-		var issuer *x509.Certificate
-		for _, o := range all {
-			if bytes.Equal(o.RawSubject, last.RawIssuer) && now.Before(o.NotAfter) && last.CheckSignatureFrom(o) == nil && (issuer == nil || o.NotAfter.After(issuer.NotAfter)) {
-				issuer = o
-			}
-		}
-		if issuer == nil {
-			return chain, last.Issuer.String()
-		}
-		chain = append(chain, issuer)
+// chainOf finds the issuers above c on the token and among others. Where a CA's key is on the token, its current certificate
+// comes before copies of earlier ones.
+func (h held) chainOf(c *certs.Certificate, others []*certs.Certificate) certs.Chain {
+	keys := map[string][]hsm.Key{}
+	for _, k := range h.objects.Keys {
+		keys[string(k.ID)] = append(keys[string(k.ID)], k)
 	}
-	return chain, ""
+	var current []*certs.Certificate
+	others = slices.Clip(others)
+	for _, stored := range h.objects.Certificates {
+		switch x, err := certs.Parse(stored.DER); {
+		case err != nil:
+		case x.IsCA() && slices.ContainsFunc(keys[string(stored.ID)], func(k hsm.Key) bool { return held{key: k}.isFor(x.Raw) }):
+			current = append(current, x)
+		default:
+			others = append(others, x)
+		}
+	}
+	return certs.ChainOf(c, current, others, h.node.h.Now().Add(clockSlack))
 }
 
-// store puts a certificate and its issuers on the token, in place of the certificate that the key has.
-func (h held) store(ctx context.Context, chain []*x509.Certificate) error {
+// store puts a certificate and its issuers on the token, in place of the certificate that the key has. That one is recorded first.
+// It must be called within an act.
+func (h held) store(ctx context.Context, chain []*certs.Certificate) error {
 	own := hsm.Certificate{ID: h.key.ID, Label: h.key.Label, DER: chain[0].Raw}
 	a := hsm.Adaptation{Key: h.key, Like: hsm.Incoming{Key: h.key}}
 	for _, c := range h.beside() {
 		a.Beside = append(a.Beside, c.DER)
-		if !bytes.Equal(c.DER, own.DER) && h.isFor(c.DER) {
-			a.Replaced, own.Label = append(a.Replaced, c.DER), c.Label // Java names the key by it
+		if h.isFor(c.DER) && !bytes.Equal(c.DER, own.DER) {
+			a.Replaced = append(a.Replaced, c.DER)
 		}
 	}
-	a.Like.Certificates = []hsm.Certificate{own}
-	for _, c := range chain[1:] {
-		a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: c.SubjectKeyId, Label: clipped(c.Subject.CommonName, maxCommonName), DER: c.Raw})
+	own.Label = h.alias()
+	for _, der := range a.Replaced {
+		if err := h.node.keepEarlier(ctx, h, der); err != nil {
+			return fmt.Errorf("nothing was changed, because the current certificate could not be kept: %w", err)
+		}
 	}
-	a.Like.PublicStored.Subject = chain[0].RawSubject
+	for _, c := range chain[1:] { // first, so that no program finds the certificate without them
+		a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: c.Extensions.KeyID(), Label: clipped(c.Subject.CommonName(), maxCommonName), DER: c.Raw})
+	}
+	a.Like.Certificates = append(a.Like.Certificates, own)
+	a.Like.PublicStored.Subject = chain[0].Subject
 	if err := adapt(ctx, h.token, a); err != nil {
 		return fmt.Errorf("the certificate was not stored on the token: %w", err)
 	}
+	if !h.has(chain[0]) {
+		h.node.stored(ctx, h)
+	}
 	return nil
+}
+
+// alias returns the label for the key's certificate. Java names the key by it, so it is that of the certificate before.
+func (h held) alias() string {
+	alias := h.key.Label
+	for _, c := range h.beside() {
+		if h.isFor(c.DER) {
+			if alias = c.Label; !entries.IsAside(alias) {
+				break
+			}
+		}
+	}
+	return alias
+}
+
+// has reports whether c is the key's current certificate.
+func (h held) has(c *certs.Certificate) bool {
+	return len(h.chain) > 0 && bytes.Equal(h.chain[0].Raw, c.Raw)
+}
+
+// current returns the SHA-256 of the key's certificate, or "".
+func (h held) current() string {
+	if len(h.chain) == 0 {
+		return ""
+	}
+	return h.chain[0].SHA256()
 }
 
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }

@@ -1,25 +1,82 @@
 package issuing
 
 import (
-	"bytes"
 	"context"
-	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
+// A Consent is what a person says to an import with consequences.
+type Consent struct {
+	Confirm  bool   `json:"confirm,omitempty"`
+	Replaces string `json:"replaces,omitempty"` // SHA-256 of the certificate that the person saw, or NoCertificate; empty: any
+}
+
+// NoCertificate is the Consent.Replaces of a key without a certificate.
+const NoCertificate = "none"
+
 // Import puts the certificate that a CA has signed on the token, with those of its issuers. They may come in any order, and issuers also
-// later.
+// later. An import that needs confirmation is refused with an *Unconfirmed.
 func (i *Issuing) Import(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte) error {
-	brought, err := read(file)
+	return i.ImportWith(ctx, actor, slot, fingerprint, file, Consent{})
+}
+
+// ImportWith is Import with a person's consent.
+func (i *Issuing) ImportWith(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte, consent Consent) error {
+	list, err := identity.CertificatesDER(file)
+	if err != nil {
+		return invalid("%v", err)
+	}
+	return i.install(ctx, actor, slot, fingerprint, list, consent, false)
+}
+
+// PutBack makes an earlier certificate of a key the current one. It is named by its SHA-256, or by the beginning of that.
+func (i *Issuing) PutBack(ctx context.Context, actor cluster.Actor, slot, fingerprint, sha256 string, consent Consent) error {
+	s, err := i.Status(ctx, slot, fingerprint)
 	if err != nil {
 		return err
+	}
+	earlier, err := FindKept(s.Earlier, sha256)
+	if err != nil {
+		return err
+	}
+	list, err := identity.CertificatesDER([]byte(earlier.ChainPEM))
+	if err != nil {
+		return err
+	}
+	return i.install(ctx, actor, slot, fingerprint, list, consent, true)
+}
+
+// FindKept returns the certificate whose SHA-256 begins with some digits.
+func FindKept(list []Kept, sha256 string) (Kept, error) {
+	const fewest = 8
+	digits := strings.ToLower(strings.NewReplacer(":", "", " ", "").Replace(sha256))
+	list = slices.DeleteFunc(slices.Clone(list), func(k Kept) bool { return !strings.HasPrefix(k.SHA256, digits) })
+	switch {
+	case len(digits) < fewest || len(list) > 1:
+		return Kept{}, invalid("name the certificate by its SHA-256, or by at least its first %d digits", fewest)
+	case len(list) == 0:
+		return Kept{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no such certificate with the SHA-256 %.64q is kept for this key: list its certificates again", sha256)})
+	}
+	return list[0], nil
+}
+
+// install stores certificates from a file or, if earlier is set, from the key's records.
+func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
+	var brought []*certs.Certificate
+	for n, der := range list {
+		c, err := certs.Parse(der)
+		if err != nil {
+			return invalid("certificate %d of %d in the file is damaged: get the file again from the CA", n+1, len(list))
+		}
+		brought = append(brought, c)
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -27,58 +84,117 @@ func (i *Issuing) Import(ctx context.Context, actor cluster.Actor, slot, fingerp
 	if err != nil {
 		return err
 	}
-	own, err := h.choose(brought, i.h.Now())
+	if seen := strings.ToLower(consent.Replaces); seen != "" && seen != h.current() && (seen != NoCertificate || len(h.chain) > 0) {
+		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was done: the certificate of the key has changed in the meantime. Check it, then try again"})
+	}
+	chain, err := h.choose(brought, earlier)
 	if err != nil {
 		return err
 	}
-	chain, missing := chainOf(own, slices.Concat(brought, h.all()), i.h.Now())
-	last := chain[len(chain)-1]
-	if at := slices.IndexFunc(brought, func(c *x509.Certificate) bool { return missing != "" && bytes.Equal(c.RawSubject, last.RawIssuer) }); at >= 0 {
-		if i.h.Now().After(brought[at].NotAfter) {
-			return acts.Refuse("the certificate of the issuer %s expired on %s: get its new one from the CA", missing, day(brought[at].NotAfter))
-		}
-		return acts.Refuse("the chain is broken: the certificate of %s was not signed by the certificate of its issuer in the file. Get the chain again from the CA", last.Subject)
+	own := chain[0]
+	consequences, err := i.consequences(ctx, h, own, earlier)
+	if err != nil {
+		return err
 	}
-	detail := fmt.Sprintf("for key %q (fingerprint %s): subject %s, serial number %x, valid until %s, issued by %s", h.key.Name(), acts.Short(fingerprint), own.Subject, own.SerialNumber, day(own.NotAfter), own.Issuer)
-	return i.change(ctx, slot, "a certificate from a file was stored", acts.Act{Actor: actor, Name: "certificate.import", Detail: detail, Kinds: []string{kindOfUse(wantedBy(own).Use)}, Key: h.named()}, func(ctx context.Context) error { return h.store(ctx, chain) })
+	if len(consequences) > 0 && !consent.Confirm {
+		return i.unconfirmed(h, own, consequences)
+	}
+	// Approvals are bound to the detail, which therefore names the exact certificate.
+	what, detail := "a certificate from a file was stored", fmt.Sprintf("for key %s (fingerprint %s)", h.key.Name(), acts.Short(fingerprint))
+	if earlier {
+		what, detail = "an earlier certificate was put back", "an earlier certificate is put back "+detail
+	}
+	if i.changesPurpose(slot, fingerprint, h.purposeOf(own)) {
+		detail += ", which becomes " + keysFor[h.purposeOf(own)]
+	}
+	detail += fmt.Sprintf(": subject %s, serial number %x, valid until %s, issued by %s, SHA-256 %s", own.Subject, own.Serial, day(own.NotAfter), own.Issuer, own.SHA256())
+	act := acts.Act{Actor: actor, Name: "certificate.import", Detail: detail, Kinds: []string{h.purposeOf(own)}, Key: h.named()}
+	return i.change(ctx, slot, what, act, func(ctx context.Context) error { return h.store(ctx, chain) })
 }
 
-// read reads a file with certificates. What the library says of some is not for people.
-func read(file []byte) ([]*x509.Certificate, error) {
-	brought, err := identity.Certificates(file)
-	switch {
-	case err != nil && strings.Contains(err.Error(), "negative serial number"):
-		return nil, invalid("a certificate in the file has a negative serial number, which many programs reject: have the CA issue it again")
-	case err != nil:
-		return nil, invalid("%v", err)
-	}
-	return brought, nil
-}
-
-// choose finds the certificate of the key among those that were brought. Where only issuers were, it is the one that the key has.
-func (h held) choose(brought []*x509.Certificate, now time.Time) (*x509.Certificate, error) {
-	var own *x509.Certificate
+// choose returns the chain that the key has with the certificates that were brought. These may be issuers only.
+func (h held) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certificate, error) {
+	now := h.node.h.Now()
+	early := func(c *certs.Certificate) bool { return c.NotBefore.After(now.Add(clockSlack)) }
+	var own *certs.Certificate
 	for _, c := range brought {
-		if h.isFor(c.Raw) && (own == nil || c.NotAfter.After(own.NotAfter)) {
+		if h.isFor(c.Raw) && (own == nil || !earlier && !early(c) && (early(own) || c.NotAfter.After(own.NotAfter))) {
 			own = c
 		}
 	}
+	issuersOnly := own == nil
 	switch {
-	case own == nil && h.missing != "":
-		for _, c := range brought {
-			if bytes.Equal(c.RawSubject, h.chain[len(h.chain)-1].RawIssuer) {
-				return h.chain[0], nil
-			}
-		}
-		fallthrough
-	case own == nil:
+	case issuersOnly && !slices.ContainsFunc(brought, h.isAbove):
 		return nil, acts.Refuse("this certificate is for another key: %s. The key %s needs one that was issued for its own request", brought[0].Subject, h.key.Name())
-	case now.After(own.NotAfter):
-		return nil, acts.Refuse("the certificate expired on %s: request a new one", day(own.NotAfter))
-	case own.NotBefore.After(now.Add(clockSlack)):
+	case issuersOnly:
+		own = h.chain[0]
+	case early(own):
 		return nil, acts.Refuse("the certificate is valid only from %s: import it then", own.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
-	case len(h.chain) > 0 && h.chain[0].NotBefore.After(own.NotBefore):
-		return nil, acts.Refuse("the key already has a newer certificate, issued on %s, so nothing was changed", day(h.chain[0].NotBefore))
 	}
-	return own, nil
+	chain := h.chainOf(own, brought)
+	if earlier { // the key had it, whatever else is wrong with it
+		return chain.Certificates, nil
+	}
+	if err := checkChain(chain, brought); err != nil {
+		return nil, err
+	}
+	if issuersOnly && !slices.ContainsFunc(chain.Certificates, among(brought)) {
+		return nil, h.unused(brought[slices.IndexFunc(brought, h.isAbove)])
+	}
+	return chain.Certificates, nil
+}
+
+func among(list []*certs.Certificate) func(*certs.Certificate) bool {
+	return func(c *certs.Certificate) bool {
+		return c != nil && slices.ContainsFunc(list, func(o *certs.Certificate) bool { return slices.Equal(o.Raw, c.Raw) })
+	}
+}
+
+// below returns the place in the key's chain of the certificate that names c as its issuer, or -1.
+func (h held) below(c *certs.Certificate) int {
+	return slices.IndexFunc(h.chain, func(o *certs.Certificate) bool { return o.Issuer.Equal(c.Subject) })
+}
+
+func (h held) isAbove(c *certs.Certificate) bool { return h.below(c) >= 0 }
+
+// unused says why the certificate of an issuer does not become part of the key's chain.
+func (h held) unused(issuer *certs.Certificate) error {
+	at := h.below(issuer)
+	if err := h.chain[at].CheckIssuer(issuer); err != nil {
+		return brokenLink(h.chain[at], err)
+	}
+	if issuer.NotBefore.After(h.node.h.Now().Add(clockSlack)) {
+		return acts.Refuse("the certificate of the issuer %s is valid only from %s: import it then", issuer.Subject, issuer.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
+	}
+	return acts.Refuse("nothing was changed: the chain keeps the certificate of %s that is valid until %s, because it is valid for longer, is closer to a root, or belongs to the CA's key in this slot. In the last case, import the file for that key",
+		issuer.Subject, day(h.chain[min(at+1, len(h.chain)-1)].NotAfter))
+}
+
+// checkChain refuses a chain that the certificates of a file claim to be, and are not.
+func checkChain(chain certs.Chain, brought []*certs.Certificate) error {
+	last := chain.Last()
+	switch {
+	case chain.Complete:
+	case last.SelfIssued() && among(brought)(last) && (len(chain.Certificates) == 1 || last.LooksSelfSigned()) && !isAlgorithm(chain.Reason):
+		return acts.Refuse("the certificate of %s names itself as its issuer, but was not signed by its own key. If an earlier key of that CA signed it, add the certificate of that key to the file", last.Subject)
+	case among(brought)(chain.Rejected):
+		return brokenLink(last, chain.Reason)
+	}
+	return nil
+}
+
+func isAlgorithm(err error) bool {
+	_, is := errors.AsType[*certs.AlgorithmError](err)
+	return is
+}
+
+// brokenLink says why the issuer in a file is not that of c.
+func brokenLink(c *certs.Certificate, reason error) error {
+	switch {
+	case errors.Is(reason, certs.ErrBadSignature):
+		return acts.Refuse("the chain is broken: the certificate of %s was not signed by the certificate of its issuer in the file. Get the chain again from the CA", c.Subject)
+	case isAlgorithm(reason):
+		return acts.Refuse("the certificate of %s cannot be verified: %v. Have the CA sign it with another algorithm, or import the file without the certificate of %s", c.Subject, reason, c.Issuer)
+	}
+	return acts.Refuse("the certificate of %s does not match the certificate of its issuer in the file: %v. Get the chain again from the CA", c.Subject, reason)
 }

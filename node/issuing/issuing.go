@@ -64,6 +64,9 @@ func (i *Issuing) change(ctx context.Context, slot, what string, act acts.Act, f
 // do runs f as an act on a slot. It goes on when the person who asked is gone: a key would be there, and recorded as failed.
 func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(context.Context) error) error {
 	act.Permission, act.Object = cmp.Or(act.Permission, cluster.MayManageKeys), "slot/"+slot
+	if err := i.checkPurpose(slot, act); err != nil {
+		return err
+	}
 	err := i.h.Acts.Do(ctx, act, func() error { return f(context.WithoutCancel(ctx)) })
 	if err != nil {
 		return err

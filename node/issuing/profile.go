@@ -18,6 +18,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"golang.org/x/net/idna"
 )
@@ -249,10 +250,10 @@ func extensions(t *x509.Certificate) ([]pkix.Extension, error) {
 }
 
 // signed signs a certificate and checks that the result is valid.
-func signed(t, issuer *x509.Certificate, public crypto.PublicKey, signer crypto.Signer) (*x509.Certificate, error) {
+func signed(t, issuer *x509.Certificate, public crypto.PublicKey, signer crypto.Signer) (*certs.Certificate, error) {
 	der, err := x509.CreateCertificate(rand.Reader, t, issuer, public, signer)
 	if err != nil {
 		return nil, fmt.Errorf("the certificate was not signed: %w", err)
 	}
-	return x509.ParseCertificate(der)
+	return certs.Parse(der)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -46,12 +47,13 @@ func (i *Issuing) Sign(ctx context.Context, actor cluster.Actor, slot, fingerpri
 	}
 	s := Status{}
 	detail := fmt.Sprintf("for a request: subject %s, %s, valid for %s, signed by key %q; SHA-256 of the public key %x", t.Subject, o.Use, acts.Plural(o.Days, "day"), by.key.Name(), sha256.Sum256(r.RawSubjectPublicKeyInfo))
-	err = i.do(ctx, slot, acts.Act{Actor: actor, Name: "certificate.issue", Detail: detail, Kinds: []string{cluster.UseCA}, Key: by.named()}, func(context.Context) error {
-		c, err := signed(t, by.chain[0], r.PublicKey, signer)
+	err = i.do(ctx, slot, acts.Act{Actor: actor, Name: "certificate.issue", Detail: detail, Kinds: []string{cluster.UseCA}, Key: by.named()}, func(ctx context.Context) error {
+		c, err := signed(t, standard(by.chain[0]), r.PublicKey, signer)
 		if err == nil {
-			for _, one := range append([]*x509.Certificate{c}, by.chain...) {
+			for _, one := range append([]*certs.Certificate{c}, by.chain...) {
 				s.Chain = append(s.Chain, describe(one))
 			}
+			err = i.keepIssued(ctx, by, c)
 		}
 		return err
 	})

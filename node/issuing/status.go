@@ -1,17 +1,15 @@
 package issuing
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
-	"crypto/x509"
-	"encoding/hex"
-	"encoding/pem"
+	"errors"
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/pubkey"
 )
@@ -27,6 +25,7 @@ type Certificate struct {
 	CA      bool      `json:"ca"`
 	Hosts   []string  `json:"alternative_names,omitempty"`
 	PEM     string    `json:"pem"`
+	Expired bool      `json:"expired,omitempty"`
 }
 
 // A Status is how far the certification of a key is.
@@ -42,12 +41,21 @@ type Status struct {
 	SelfSigned  bool          `json:"self_signed"`
 	IssuerKey   string        `json:"issuer_key,omitempty"` // fingerprint of the key that signed its certificate, if it is known and another one
 	Next        Wanted        `json:"next"`                 // what another certificate would contain, unless somebody says otherwise
+
+	Problem string          `json:"chain_problem,omitempty"` // what is wrong with the issuers or signatures of its chain
+	Request *PendingRequest `json:"request,omitempty"`
+	Earlier []Kept          `json:"earlier,omitempty"` // its replaced certificates, the latest first
+	Issued  []Kept          `json:"issued,omitempty"`  // the last ones that it has signed for requests, the latest first
 }
 
-// ChainPEM is the certificate with those of its issuers, as TLS servers want it.
+// ChainPEM is the certificate with those of its issuers, as TLS servers want it. Expired issuers of a valid certificate are left out,
+// because clients reject them even where they know a better path.
 func (s Status) ChainPEM() string {
 	var b strings.Builder
 	for _, c := range s.Chain {
+		if c.Expired && !s.Chain[0].Expired {
+			break
+		}
 		b.WriteString(c.PEM)
 	}
 	return b.String()
@@ -64,23 +72,61 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 		s.Next.Use = map[string]string{cluster.UseCA: ForCA, cluster.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
 	}
 	for _, c := range h.chain {
-		s.Chain = append(s.Chain, describe(c))
+		s.Chain = append(s.Chain, i.describeNow(c))
 	}
 	if len(h.chain) > 1 {
 		if public, err := pubkey.OfCertificate(h.chain[1].Raw); err == nil {
 			s.IssuerKey = keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
 		}
 	}
-	s.SelfSigned = len(h.chain) == 1 && bytes.Equal(h.chain[0].RawIssuer, h.chain[0].RawSubject)
-	return s, nil
+	s.SelfSigned, s.Problem = len(h.chain) == 1 && h.missing == "" && uncheckedRoot(h.chain[0]) == nil, h.problem()
+	return s, i.addRecords(&s, h)
 }
 
-func describe(c *x509.Certificate) Certificate {
-	return Certificate{c.Subject.String(), c.Issuer.String(), c.SerialNumber.Text(16), c.NotBefore.UTC(), c.NotAfter.UTC(), hashOf(c), c.IsCA, wantedBy(c).Hosts,
-		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}))}
+func (i *Issuing) addRecords(s *Status, h held) (err error) {
+	if s.Earlier, err = i.kept(h, cluster.KeptEarlier); err != nil {
+		return err
+	}
+	if s.Issued, err = i.kept(h, cluster.KeptIssued); err != nil {
+		return err
+	}
+	request, follows, err := i.pending(s.Slot, s.Fingerprint)
+	if !h.answers(follows) {
+		s.Request = request
+	}
+	return err
 }
 
-func hashOf(c *x509.Certificate) string {
-	sum := sha256.Sum256(c.Raw)
-	return hex.EncodeToString(sum[:])
+// problem says what is wrong with the key's chain, besides a missing issuer and the end of its own certificate.
+func (h held) problem() string {
+	if len(h.chain) == 0 {
+		return ""
+	}
+	now, last := h.node.h.Now(), h.chain[len(h.chain)-1]
+	for _, c := range h.chain[1:] {
+		if c.Expired(now) {
+			return fmt.Sprintf("the certificate of the issuer %s expired on %s: renew it, or import its new one", c.Subject, day(c.NotAfter))
+		}
+	}
+	switch unchecked := uncheckedRoot(last); {
+	case unchecked != nil:
+		return fmt.Sprintf("the certificate of %s looks self-signed, but %v", last.Subject, unchecked)
+	case h.broken != nil && !errors.Is(h.broken, certs.ErrBadSignature):
+		return fmt.Sprintf("the certificate of %s cannot be verified with the certificate of its issuer on the token: %v", last.Subject, h.broken)
+	case h.missing != "" && last.LooksSelfSigned():
+		return fmt.Sprintf("the certificate of %s names itself as its issuer, but was not signed by its own key", last.Subject)
+	}
+	return ""
+}
+
+func describe(c *certs.Certificate) Certificate {
+	return Certificate{Subject: c.Subject.String(), Issuer: c.Issuer.String(), Serial: c.Serial.Text(16), From: c.NotBefore, Until: c.NotAfter, SHA256: c.SHA256(),
+		CA: c.IsCA(), Hosts: hostsOf(standard(c)), PEM: c.PEM()}
+}
+
+// describeNow is describe, and says whether the certificate has expired.
+func (i *Issuing) describeNow(c *certs.Certificate) Certificate {
+	d := describe(c)
+	d.Expired = c.Expired(i.h.Now())
+	return d
 }

@@ -3,12 +3,12 @@ package issuing
 import (
 	"bytes"
 	"cmp"
-	"crypto/x509"
 	"hash/maphash"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
@@ -79,15 +79,15 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 }
 
 func endsOf(k hsm.Key, der []byte) ends {
-	c, err := x509.ParseCertificate(der)
+	c, err := certs.Parse(der)
 	if err != nil || !(held{key: k}).isFor(der) {
 		return ends{}
 	}
 	before := renewOther
-	if c.IsCA {
+	if c.IsCA() {
 		before = renewCA
 	}
-	return ends{c.NotAfter, c.NotAfter.Add(-min(before, c.NotAfter.Sub(c.NotBefore)/3)), c.IsCA, true}
+	return ends{c.NotAfter, c.NotAfter.Add(-min(before, c.NotAfter.Sub(c.NotBefore)/3)), c.IsCA(), true}
 }
 
 // Tasks are what there is to do about the certificates in some slots, what waits for its first one at the end.

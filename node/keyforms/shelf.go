@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/internal/reconcile"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pubkey"
@@ -30,16 +31,17 @@ type Shelf struct {
 }
 
 // parsed is what a shelf needs of a certificate. What cannot be read is empty.
-type parsed struct{ public, subject, issuer string }
+type parsed struct {
+	public, subject, issuer string
+	root                    bool
+}
 
 func parse(der []byte) *parsed {
 	p := new(parsed)
 	if public, err := pubkey.OfCertificate(der); err == nil {
 		p.public = string(public.DER())
 	}
-	if n, err := pubkey.CertificateNames(der); err == nil {
-		p.subject, p.issuer = string(n.Subject), string(n.Issuer)
-	}
+	p.subject, p.issuer, p.root = certs.Links(der)
 	return p
 }
 
@@ -89,7 +91,7 @@ func (s *Shelf) Of(k hsm.Key) []hsm.Certificate {
 	}
 	for i := 0; i < len(list) && len(list) < syncpkg.MaxCertificates; i++ {
 		p := s.parsed[string(list[i].DER)]
-		if p.issuer == p.subject {
+		if p.root {
 			continue
 		}
 		for _, issuer := range s.bySubject[p.issuer] {

@@ -41,6 +41,7 @@ var (
 	BackupFiles  = []byte("backup-files")  // target/file -> what a stored backup contains
 	Drills       = []byte("drills")        // id of a drill -> its signed result
 	Registered   = []byte("registered")    // module name -> what people have registered
+	Certificates = []byte("certificates")  // slot/key -> records of its certificates, while the cluster cannot keep them
 	HSMs         = []byte("hsms")          // other node -> what it told about its HSMs
 )
 
@@ -63,7 +64,7 @@ func Open(dir string, write func(place string, write func() error) error) (*Stor
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
-		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs} {
+		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs, Certificates} {
 			if _, err := tx.CreateBucketIfNotExists(b); err != nil {
 				return err
 			}

@@ -20,6 +20,7 @@ var actWords = map[string]string{
 	"backup.card-gone":  "Smart card for backups removed",
 	"backup.cards":      "Smart cards chosen that open the keys in backups",
 	"backup.plan":       "Schedule of backups changed",
+	"certificate.keep":  "Certificate or request kept",
 	"backup.keys":       "Keys in backups reported",
 	"backup.report":     "Backups reported",
 	"backup.create":     "Backup created",

@@ -1,0 +1,176 @@
+package cluster
+
+import (
+	"bytes"
+	"slices"
+	"time"
+)
+
+// A CertificateRecord is something about the certificates of a key that its tokens do not keep. apply does not read the DER.
+type CertificateRecord struct {
+	Slot    string    `json:"slot"`
+	Key     string    `json:"key"`               // fingerprint
+	As      string    `json:"as"`                // KeptEarlier, ...
+	DER     [][]byte  `json:"der,omitempty"`     // a certificate and its issuers, or a request
+	Follows string    `json:"follows,omitempty"` // of a request: SHA-256 of the certificate that the key had then
+	Time    time.Time `json:"time,omitzero"`
+	By      string    `json:"by,omitempty"`
+}
+
+// Kinds of records.
+const (
+	KeptEarlier = "earlier" // a certificate of the key that was replaced
+	KeptIssued  = "issued"  // a certificate that the key has signed for a request
+	KeptRequest = "request" // the key's pending request; without DER it removes that
+	KeptPurpose = "purpose" // the key's purpose is no longer a default: somebody has chosen it, or stored a certificate
+)
+
+// keptPerKey is how many records of each kind a key has at most.
+var keptPerKey = map[string]int{KeptEarlier: 10, KeptIssued: 20, KeptRequest: 1, KeptPurpose: 1}
+
+// Limits of the records of all keys, which every node has in memory.
+const (
+	MaxKeptSize  = 128 << 10 // of one record: a certificate in a package has 64 KiB at most
+	MaxKeptChain = 10
+	maxKept      = 20_000
+	maxKeptTotal = 32 << 20
+
+	// ProtocolRecords is the first protocol with such records, and with the approvals for a change of purpose.
+	ProtocolRecords = 4
+)
+
+func (r CertificateRecord) size() (n int) {
+	for _, der := range r.DER {
+		n += len(der)
+	}
+	return n
+}
+
+// CertificateRecords are records, oldest first.
+type CertificateRecords []CertificateRecord
+
+// Of returns the records of one kind that a key has.
+func (list CertificateRecords) Of(slot, fp, as string) (found CertificateRecords) {
+	for _, r := range list {
+		if r.Key == fp && r.Slot == slot && r.As == as {
+			found = append(found, r)
+		}
+	}
+	return found
+}
+
+// without returns a copy without some records; nil if none is left, as a snapshot has it.
+func (list CertificateRecords) without(gone func(CertificateRecord) bool) CertificateRecords {
+	if list = slices.DeleteFunc(slices.Clone(list), gone); len(list) == 0 {
+		return nil
+	}
+	return list
+}
+
+// With returns the list with another record, and without those that have to make room for it.
+func (list CertificateRecords) With(r CertificateRecord) CertificateRecords {
+	like := func(o CertificateRecord) bool { return o.Key == r.Key && o.Slot == r.Slot && o.As == r.As }
+	list = list.without(func(o CertificateRecord) bool {
+		return like(o) && (keptPerKey[r.As] == 1 || bytes.Equal(o.DER[0], r.DER[0]))
+	})
+	if r.As == KeptRequest && len(r.DER) == 0 {
+		return list
+	}
+	if len(list.Of(r.Slot, r.Key, r.As)) >= keptPerKey[r.As] {
+		at := slices.IndexFunc(list, like)
+		if r.As == KeptEarlier { // the first one stays, so that no series of mistakes removes the original
+			at += 1 + slices.IndexFunc(list[at+1:], like)
+		}
+		list = slices.Delete(list, at, at+1)
+	}
+	return append(list, r)
+}
+
+// Trimmed returns the list within the limits for all keys. The oldest records go first, those of CA keys last, and never the newest.
+func (list CertificateRecords) Trimmed(s *State) CertificateRecords {
+	count, total := len(list), 0
+	for _, r := range list {
+		total += r.size()
+	}
+	for _, ofCAs := range []bool{false, true} {
+		if count <= maxKept && total <= maxKeptTotal {
+			break
+		}
+		older := list[:len(list)-1].without(func(r CertificateRecord) bool {
+			if count <= maxKept && total <= maxKeptTotal || !ofCAs && r.As != KeptIssued && s.KeyKind(r.Slot, r.Key) == UseCA {
+				return false
+			}
+			count, total = count-1, total-r.size()
+			return true
+		})
+		list = append(older, list[len(list)-1])
+	}
+	return list
+}
+
+// KeepCertificate adds a record. A node sends it while it carries out a person's act on a key or its certificate.
+type KeepCertificate struct {
+	Record CertificateRecord `json:"record"` // Time and By are set by apply
+}
+
+func (c *KeepCertificate) Kind() string               { return "certificate.keep" }
+func (c *KeepCertificate) describe() (string, string) { return "slot/" + c.Record.Slot, c.Record.As }
+
+func (c *KeepCertificate) validate() error {
+	r := c.Record
+	least, most := 1, MaxKeptChain
+	switch r.As {
+	case KeptRequest:
+		least, most = 0, 1
+	case KeptPurpose:
+		least, most = 0, 0
+	}
+	if slices.ContainsFunc(r.DER, func(der []byte) bool { return len(der) == 0 }) {
+		return errorf(Invalid, "a certificate or request is empty")
+	}
+	if r.Follows != "" {
+		if err := checkHash("SHA-256 of the certificate", r.Follows); err != nil {
+			return err
+		}
+	}
+	return check(checkLabel(r.Slot), checkToken("key fingerprint", r.Key), checkOneOf("kind of record", r.As, sorted(keptPerKey)...),
+		checkRange("number of certificates", len(r.DER), least, most), checkRange("size of the certificates", r.size(), 0, MaxKeptSize))
+}
+
+// recordedBy are the acts that leave each kind of record.
+var recordedBy = map[string][]string{
+	KeptEarlier: {certificateIssue, certificateImport},
+	KeptIssued:  {certificateIssue},
+	KeptRequest: {certificateRequest, certificateIssue, certificateImport},
+	KeptPurpose: {certificateRequest, certificateIssue, certificateImport, keyCreate, keyImport},
+}
+
+// Recording returns the latest act under way on a node that can leave a record, and whose actor may manage the keys of its slot.
+func (s *State) Recording(node string, r CertificateRecord) (latest Act, found bool) {
+	for _, id := range sorted(s.Acts) {
+		act := s.Acts[id]
+		if act.Node == node && slices.Contains(recordedBy[r.As], act.Act) && !act.Started.Before(latest.Started) && Authorize(s, act.Actor, node, MayManageKeys, r.Slot) == nil {
+			latest, found = act, true
+		}
+	}
+	return latest, found
+}
+
+func (c *KeepCertificate) apply(s *State, m Meta) error {
+	r := c.Record
+	act, found := s.Recording(m.Node, r)
+	if !found {
+		return refuse("record-without-action", m.Node, r.Slot)
+	}
+	if _, ordered := s.Destruction(r.Slot, r.Key); ordered {
+		return refuse("being-destroyed", clip(r.Key), r.Slot)
+	}
+	r.Time, r.By = m.Time, act.Actor.String()
+	s.Certificates = s.Certificates.With(r).Trimmed(s)
+	return nil
+}
+
+// forgetCertificates removes the records of a key that is destroyed.
+func (s *State) forgetCertificates(slot, fp string) {
+	s.Certificates = s.Certificates.without(func(r CertificateRecord) bool { return r.Slot == slot && r.Key == fp })
+}

@@ -1,0 +1,51 @@
+package cluster
+
+import "slices"
+
+// A key's certificate says what it is for, and signing clients are limited to purposes. So a certificate for another purpose gives
+// the key to other clients.
+
+// ChangesPurpose reports whether a certificate for one of KeyKinds changes what a key is for. The first one of a key whose purpose
+// is only a default does not.
+func (s *State) ChangesPurpose(slot, fp, kind string) bool {
+	if s.KeyKind(slot, fp) == kind {
+		return false
+	}
+	if _, master := s.Escrow.Masters[fp]; master || s.formerUse(slot, fp) != "" || len(s.Certificates.Of(slot, fp, KeptPurpose)) > 0 {
+		return true
+	}
+	for _, inv := range s.Keys[slot] {
+		for _, h := range []Held{inv.Keys[fp], inv.Gone[fp].Key} {
+			if h.Certificates > 0 || h.CertsGone != "" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// changesPurpose reports whether an act stores such a certificate for its first key.
+func (c *BeginAct) changesPurpose(s *State) bool {
+	keys, kinds := c.Keys.Items(), c.Kinds.Items()
+	if len(kinds) == 0 { // it may be about all of them
+		kinds = KeyKinds()
+	}
+	return len(keys) > 0 && slices.ContainsFunc(kinds, func(kind string) bool { return s.ChangesPurpose(c.Slot, keys[0].Fingerprint, kind) })
+}
+
+// purposeActs are what a change of purpose amounts to: a new certificate, and a signing client for the key with the effects of that.
+var purposeActs = []string{certificateIssue, signingAdd, slotSetMode}
+
+// UnenforcedPolicy returns a policy that an act would evade by changing a key's purpose, because a member's program is too old to
+// ask for its approvals.
+func (s *State) UnenforcedPolicy(act string) (policy string, found bool) {
+	if s.Protocol() >= ProtocolRecords {
+		return "", false
+	}
+	for _, policy := range purposeActs {
+		if policy != act && s.CoveredAct(policy) {
+			return policy, true
+		}
+	}
+	return "", false
+}

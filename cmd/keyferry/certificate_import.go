@@ -1,0 +1,132 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/spf13/cobra"
+)
+
+func confirmFlag(c *cobra.Command, consent *issuing.Consent) {
+	c.Flags().BoolVar(&consent.Confirm, "confirm", false, "accept the consequences that the command names without this flag")
+}
+
+func (a *app) keysImportCertificate() *cobra.Command {
+	var q struct {
+		File []byte `json:"file"`
+		issuing.Consent
+	}
+	c := &cobra.Command{
+		Use:   "import-certificate SLOT KEY FILE",
+		Short: "Import the certificate that a CA has signed",
+		Long: `Import the certificate that a CA has signed for a key, alone or with its chain, in PEM, DER or PKCS #7.
+A missing or renewed issuer can be imported alone. Use - to read standard input. A certificate that
+changes what the key is for, or breaks what it has issued, needs --confirm.`,
+		Args: cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if q.File, err = readCertificateFile(args[2]); err != nil {
+				return err
+			}
+			return a.showCertificate(post[issuing.Status](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/import", q))
+		},
+	}
+	confirmFlag(c, &q.Consent)
+	return a.dataFlag(c)
+}
+
+func (a *app) keysPutBack() *cobra.Command {
+	var q struct {
+		SHA256 string `json:"sha256"`
+		issuing.Consent
+	}
+	c := &cobra.Command{
+		Use:   "put-back-certificate SLOT KEY SHA256",
+		Short: "Put an earlier certificate of a key back",
+		Long: `Make an earlier certificate of a key its current one. "keyferry keys certificate-history" lists them; the
+first 8 digits of the SHA-256 are enough. The certificate that it replaces is kept.`,
+		Args: cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) error {
+			q.SHA256 = args[2]
+			return a.showCertificate(post[issuing.Status](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/put-back", q))
+		},
+	}
+	confirmFlag(c, &q.Consent)
+	return a.dataFlag(c)
+}
+
+func (a *app) keysCertificateHistory() *cobra.Command {
+	save := ""
+	c := &cobra.Command{
+		Use:     "certificate-history SLOT KEY",
+		Short:   "List or save earlier and issued certificates",
+		Long:    "List the pending request of a key, its earlier certificates, and the last ones that it has signed for requests.",
+		Example: "  keyferry keys certificate-history RootCA root-2026 --save 5f3a9c01 >earlier.pem\n  keyferry keys certificate-history web tls --save request >www.csr",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			s, err := a.certificateOf(c.Context(), args)
+			if err != nil || save == "" {
+				return a.show(s, err, func(row func(...any)) { historyRows(s, row) })
+			}
+			text, err := keptText(s, save)
+			if err == nil {
+				_, err = io.WriteString(a.out, text)
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&save, "save", "", "write the certificate with this `SHA-256` and its chain, or the \"request\", to standard output")
+	return a.dataFlag(c)
+}
+
+func keptText(s issuing.Status, name string) (string, error) {
+	if name != "request" {
+		kept, err := issuing.FindKept(slices.Concat(s.Earlier, s.Issued), name)
+		return kept.ChainPEM, err
+	}
+	if s.Request == nil {
+		return "", errors.New(`the key has no pending request: create one with "keyferry keys request"`)
+	}
+	return s.Request.PEM, nil
+}
+
+func historyRows(s issuing.Status, row func(...any)) {
+	if s.Request == nil && len(s.Earlier)+len(s.Issued) == 0 {
+		row("The key has no pending request, and no earlier or issued certificates.")
+		return
+	}
+	row("KIND", "SHA-256", "RECORDED", "VALID UNTIL", "SUBJECT")
+	if r := s.Request; r != nil {
+		row("request", "-", r.Created.Format(time.DateOnly), "-", r.Subject)
+	}
+	rows := func(kind string, list []issuing.Kept) {
+		for _, k := range list {
+			shown := kind
+			if k.Local {
+				shown += " (this node only)"
+			}
+			row(shown, k.SHA256[:16], k.Recorded.Format(time.DateOnly), k.Until.Format(time.DateOnly), k.Subject)
+		}
+	}
+	rows("earlier", s.Earlier)
+	rows("issued", s.Issued)
+}
+
+// recordRows adds to the certificate of a key what is wrong with it, and what else is kept.
+func recordRows(s issuing.Status, row func(...any)) {
+	if len(s.Chain) > 0 && s.Chain[0].Expired {
+		row("Expired", `renew it with "keyferry keys certify --replace" or "keyferry keys request"`)
+	}
+	if s.Problem != "" {
+		row("Check the chain", s.Problem)
+	}
+	if r := s.Request; r != nil {
+		row("Pending request", fmt.Sprintf("%s, created on %s", r.Subject, r.Created.Format(time.DateOnly)))
+	}
+	if n := len(s.Earlier); n > 0 {
+		row("Earlier certificates", fmt.Sprintf(`%d, listed by "keyferry keys certificate-history"`, n))
+	}
+}

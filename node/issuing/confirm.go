@@ -1,0 +1,163 @@
+package issuing
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// Unconfirmed is the refusal of an import that a person has to confirm.
+type Unconfirmed struct {
+	Before       *Certificate // nil where the key has none on this node
+	After        Certificate
+	Was, Becomes string // what the key is for: one of cluster.HeldKinds
+	Consequences []string
+}
+
+func (u *Unconfirmed) Error() string {
+	return "nothing was changed, because this needs confirmation: " + strings.Join(u.Consequences, "; ")
+}
+
+func (i *Issuing) unconfirmed(h held, c *certs.Certificate, consequences []string) error {
+	u := &Unconfirmed{After: i.describeNow(c), Was: h.purpose(), Becomes: h.purposeOf(c), Consequences: consequences}
+	if len(h.chain) > 0 {
+		u.Before = new(i.describeNow(h.chain[0]))
+	}
+	return acts.Refusing(u)
+}
+
+var keysFor = map[string]string{cluster.UseCA: "a CA key", cluster.UseOCSP: "an OCSP responder key", cluster.UseOther: "a key for other purposes", cluster.UseEscrow: "a master escrow key"}
+
+// purposeOf returns what the cluster takes the key for once it has c.
+func (h held) purposeOf(c *certs.Certificate) string {
+	return cmp.Or(keyforms.KindOf(h.key, []hsm.Certificate{{ID: h.key.ID, DER: c.Raw}}), cluster.UseOther)
+}
+
+// purpose returns what the key is for: by its certificate, unless the cluster knows of a stricter purpose.
+func (h held) purpose() string {
+	known := h.node.h.State().KeyKind(h.slot, keyforms.Fingerprint(h.key))
+	if own := keyforms.KindOf(h.key, h.beside()); own != "" && (known == cluster.UseOther || known == cluster.UseOCSP) {
+		return own
+	}
+	return known
+}
+
+// changesPurpose is cluster.State.ChangesPurpose with the records that only this node has.
+func (i *Issuing) changesPurpose(slot, fingerprint, kind string) bool {
+	state := i.h.State()
+	settled, _, err := i.records(slot, fingerprint, cluster.KeptPurpose)
+	return state.ChangesPurpose(slot, fingerprint, kind) || (len(settled) > 0 || err != nil) && state.KeyKind(slot, fingerprint) != kind
+}
+
+// checkPurpose refuses a change of purpose whose approvals the cluster cannot ask for.
+func (i *Issuing) checkPurpose(slot string, act acts.Act) error {
+	policy, found := i.h.State().UnenforcedPolicy(act.Name)
+	if found && (act.Name == "certificate.import" || act.Name == "certificate.issue") &&
+		slices.ContainsFunc(act.Kinds, func(kind string) bool { return i.changesPurpose(slot, act.Key.Fingerprint, kind) }) {
+		return acts.Refuse("this certificate changes what the key is for, which needs approval under the policy on %s. That cannot be requested while a node runs an older program: upgrade all nodes first", policy)
+	}
+	return nil
+}
+
+// consequences returns what a person has to confirm before c replaces the key's certificate.
+func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate, earlier bool) (list []string, err error) {
+	fingerprint, now := keyforms.Fingerprint(h.key), i.h.Now()
+	if h.has(c) {
+		return nil, nil
+	}
+	if h.purpose() != i.h.State().KeyKind(h.slot, fingerprint) { // the cluster decides about approvals, so it has to know the current certificate
+		if err := i.slots.Look(ctx, h.slot); err != nil {
+			return nil, err
+		}
+	}
+	if was, becomes := h.purpose(), h.purposeOf(c); was != becomes && (len(h.chain) > 0 || i.changesPurpose(h.slot, fingerprint, becomes)) {
+		list = append(list, fmt.Sprintf("the key is %s and becomes %s, which changes the signing clients that may use it", keysFor[was], keysFor[becomes]))
+	}
+	if len(h.chain) == 0 {
+		if node := i.certifiedOn(h.slot, fingerprint); node != "" && c.Expired(now) {
+			list = append(list, fmt.Sprintf("this certificate expired on %s, and the key has a certificate on %s", day(c.NotAfter), node))
+		}
+		return list, nil
+	}
+	old := h.chain[0]
+	switch {
+	case c.Expired(now) && !old.Expired(now):
+		list = append(list, fmt.Sprintf("this certificate expired on %s, and replaces one that is valid until %s", day(c.NotAfter), day(old.NotAfter)))
+	case !earlier && old.NotBefore.After(c.NotBefore) && c.Expired(now) == old.Expired(now):
+		list = append(list, fmt.Sprintf("the key already has a newer certificate, issued on %s", day(old.NotBefore)))
+	}
+	if err := uncheckedRoot(c); err != nil {
+		list = append(list, fmt.Sprintf("this certificate may not be self-signed as it claims: %v", err))
+	}
+	if old.IsCA() {
+		issued, err := i.issuedBy(h)
+		return append(list, breaks(old, c, issued)...), err
+	}
+	return list, nil
+}
+
+// uncheckedRoot returns why the signature of a certificate that looks self-signed cannot be checked, or nil.
+func uncheckedRoot(c *certs.Certificate) error {
+	if !c.LooksSelfSigned() {
+		return nil
+	}
+	if e, is := c.CheckSignature(c).(*certs.AlgorithmError); is && !e.Refused {
+		return e
+	}
+	return nil
+}
+
+// issuedBy returns the certificates on the token and in the records that name the key's certificate as their issuer.
+func (i *Issuing) issuedBy(h held) ([]*certs.Certificate, error) {
+	list := h.all()
+	records, _, err := i.records(h.slot, keyforms.Fingerprint(h.key), cluster.KeptIssued)
+	for _, r := range records {
+		if c, err := certs.Parse(r.DER[0]); err == nil {
+			list = append(list, c)
+		}
+	}
+	ca := h.chain[0]
+	return slices.DeleteFunc(list, func(c *certs.Certificate) bool {
+		return h.has(c) || !c.Issuer.Equal(ca.Subject) || !c.Extensions.Authority().Matches(ca)
+	}), err
+}
+
+// breaks returns the reasons why certificates that were issued under old may not verify under c.
+func breaks(old, c *certs.Certificate, issued []*certs.Certificate) (list []string) {
+	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
+	if usage, limited := c.Extensions.KeyUsage(); !c.IsCA() || limited && usage&certs.CertSign == 0 {
+		return []string{"the key may no longer sign certificates, so those that it has issued do not verify under the new certificate"}
+	}
+	switch {
+	case !old.Subject.Equal(c.Subject):
+		add("the subject changes from %s to %s, so certificates that the key has issued do not verify under the new certificate", old.Subject, c.Subject)
+	case !bytes.Equal(old.Subject, c.Subject):
+		add("the subject is encoded differently, so some programs do not find the issuer of certificates that the key has issued")
+	}
+	if was, is := old.Extensions.KeyID(), c.Extensions.KeyID(); len(was) > 0 && !bytes.Equal(was, is) {
+		add("the key identifier changes from %x to %s, so programs may reject certificates that the key has issued", was, cmp.Or(fmt.Sprintf("%x", is), "none"))
+	}
+	if was, is := old.Extensions.PathLength(), c.Extensions.PathLength(); is != certs.Unlimited && (was == certs.Unlimited || is < was) {
+		add("the path length is reduced to %d, so CAs below this one may no longer verify", is)
+	}
+	was, _ := old.Extensions.Get(certs.NameConstraints)
+	if is, has := c.Extensions.Get(certs.NameConstraints); has && !bytes.Equal(was.Value, is.Value) {
+		add("the name constraints change, so programs reject issued certificates with names outside of them")
+	}
+	for _, one := range issued {
+		if a := one.Extensions.Authority(); !(certs.Authority{Issuer: a.Issuer, Serial: a.Serial}).Matches(c) {
+			add("issued certificates such as that of %s name the serial number of the current certificate, so they do not verify under the new one", one.Subject)
+			break
+		}
+	}
+	return list
+}

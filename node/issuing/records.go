@@ -1,0 +1,195 @@
+package issuing
+
+import (
+	"bytes"
+	"context"
+	"encoding/pem"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/store"
+)
+
+// The cluster keeps what tokens do not: earlier certificates, pending requests, and certificates that were signed for others.
+// While a member's program is too old for that, each node keeps its own records.
+
+// A Kept certificate is one from the records of a key.
+type Kept struct {
+	Certificate
+	Name     string    `json:"common_name,omitempty"`
+	Recorded time.Time `json:"recorded"` // when it was replaced or signed
+	By       string    `json:"by"`
+	ChainPEM string    `json:"chain_pem"`       // with the issuers that it had then
+	Local    bool      `json:"local,omitempty"` // only this node has the record
+}
+
+// A PendingRequest is a request for which no certificate has been stored yet.
+type PendingRequest struct {
+	Subject string    `json:"subject"`
+	Name    string    `json:"common_name,omitempty"`
+	Hosts   []string  `json:"alternative_names,omitempty"`
+	Created time.Time `json:"created"`
+	By      string    `json:"by"`
+	PEM     string    `json:"pem"`
+}
+
+// local returns the records of a key that only this node has.
+func (i *Issuing) local(slot, fingerprint string) (cluster.CertificateRecords, error) {
+	list, err := store.Get[cluster.CertificateRecords](i.h.Store, store.Certificates, slot+"/"+fingerprint)
+	if errors.Is(err, store.ErrAbsent) {
+		return nil, nil
+	}
+	return list, err
+}
+
+// keep adds a record for a key, within an act.
+func (i *Issuing) keep(ctx context.Context, r cluster.CertificateRecord) error {
+	state := i.h.State()
+	list, err := i.local(r.Slot, r.Key)
+	if err != nil {
+		return err
+	}
+	if state.Protocol() < cluster.ProtocolRecords {
+		act, _ := state.Recording(i.h.Name(), r)
+		r.Time, r.By = i.h.Now().UTC(), act.Actor.String()
+		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, list.With(r))
+	}
+	// Local records are moved to the cluster by the next act that leaves their kind.
+	for _, old := range append(list.Of(r.Slot, r.Key, r.As), r) {
+		if _, err := i.h.Cluster.Apply(ctx, &cluster.KeepCertificate{Record: old}, i.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
+			return err
+		}
+	}
+	if rest := slices.DeleteFunc(slices.Clone(list), func(old cluster.CertificateRecord) bool { return old.As == r.As }); len(rest) < len(list) {
+		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, rest)
+	}
+	return nil
+}
+
+func (h held) record(as string, der ...[]byte) cluster.CertificateRecord {
+	return cluster.CertificateRecord{Slot: h.slot, Key: keyforms.Fingerprint(h.key), As: as, DER: der}
+}
+
+// withIssuers returns a certificate and as many of its issuers as fit into a record.
+func withIssuers(der []byte, issuers []*certs.Certificate) [][]byte {
+	list, size := [][]byte{der}, len(der)
+	for _, c := range issuers {
+		if size += len(c.Raw); size > cluster.MaxKeptSize || len(list) == cluster.MaxKeptChain {
+			break
+		}
+		list = append(list, c.Raw)
+	}
+	return list
+}
+
+// keepEarlier records a certificate of the key that is about to be replaced.
+func (i *Issuing) keepEarlier(ctx context.Context, h held, der []byte) error {
+	var issuers []*certs.Certificate
+	if c, err := certs.Parse(der); err == nil {
+		issuers = h.chainOf(c, nil).Certificates[1:]
+	}
+	return i.keep(ctx, h.record(cluster.KeptEarlier, withIssuers(der, issuers)...))
+}
+
+// keepIssued records a certificate that a CA key has signed for a request.
+func (i *Issuing) keepIssued(ctx context.Context, by held, c *certs.Certificate) error {
+	return i.keep(ctx, by.record(cluster.KeptIssued, withIssuers(c.Raw, by.chain)...))
+}
+
+// keepRequest records the request of a key in place of the one before. A key that has asked for a CA certificate is a CA key.
+func (i *Issuing) keepRequest(ctx context.Context, h held, der []byte) error {
+	request, _, err := requested(der)
+	if err != nil {
+		return err
+	}
+	r := h.record(cluster.KeptRequest, der)
+	r.Follows = h.current()
+	if asked := (certs.Certificate{Extensions: request.Extensions}); asked.IsCA() && i.h.State().KeyKind(r.Slot, r.Key) == cluster.UseCA {
+		i.settle(ctx, r.Slot, r.Key)
+	}
+	return i.keep(ctx, r)
+}
+
+// settle records that the purpose of a key is more than a default. The act has succeeded also without that.
+func (i *Issuing) settle(ctx context.Context, slot, fingerprint string) {
+	if len(i.h.State().Certificates.Of(slot, fingerprint, cluster.KeptPurpose)) > 0 {
+		return
+	}
+	if err := i.keep(ctx, cluster.CertificateRecord{Slot: slot, Key: fingerprint, As: cluster.KeptPurpose}); err != nil {
+		i.h.Log.Warn("the purpose of a key was not recorded", "slot", slot, "key", fingerprint, "error", err)
+	}
+}
+
+// stored updates the records of a key that has just got another certificate.
+func (i *Issuing) stored(ctx context.Context, h held) {
+	answered := h.record(cluster.KeptRequest)
+	i.settle(ctx, answered.Slot, answered.Key)
+	requests, _, err := i.records(answered.Slot, answered.Key, cluster.KeptRequest)
+	if len(requests) > 0 {
+		err = i.keep(ctx, answered)
+	}
+	if err != nil { // it is not shown as long as the key has this certificate
+		i.h.Log.Warn("the request of a key was not removed", "key", h.key.Name(), "error", err)
+	}
+}
+
+// records returns the records of one kind that a key has, oldest first. The first ones are local.
+func (i *Issuing) records(slot, fingerprint, as string) (list cluster.CertificateRecords, local int, err error) {
+	state := i.h.State()
+	if _, destroyed := state.Destruction(slot, fingerprint); destroyed {
+		return nil, 0, nil
+	}
+	list, err = i.local(slot, fingerprint)
+	list = list.Of(slot, fingerprint, as)
+	return append(list, state.Certificates.Of(slot, fingerprint, as)...), len(list), err
+}
+
+// kept returns the key's earlier or issued certificates, the latest first.
+func (i *Issuing) kept(h held, as string) (list []Kept, err error) {
+	records, local, err := i.records(h.slot, keyforms.Fingerprint(h.key), as)
+	for n, r := range slices.Backward(records) {
+		c, err := certs.Parse(r.DER[0])
+		if err != nil || h.has(c) || slices.ContainsFunc(list, func(k Kept) bool { return k.SHA256 == c.SHA256() }) {
+			continue
+		}
+		var chain bytes.Buffer
+		for _, der := range r.DER {
+			chain.Write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+		}
+		list = append(list, Kept{Certificate: i.describeNow(c), Name: c.Subject.CommonName(), Recorded: r.Time, By: r.By, ChainPEM: chain.String(), Local: n < local})
+	}
+	return list, err
+}
+
+// pending returns the latest request of a key, and the SHA-256 of the certificate that the key had then.
+func (i *Issuing) pending(slot, fingerprint string) (request *PendingRequest, follows string, err error) {
+	records, _, err := i.records(slot, fingerprint, cluster.KeptRequest)
+	if len(records) == 0 {
+		return nil, "", err
+	}
+	r := records[len(records)-1]
+	parsed, hosts, err := requested(r.DER[0])
+	if err != nil {
+		return nil, "", err
+	}
+	return &PendingRequest{Subject: parsed.Subject.String(), Name: parsed.Subject.CommonName(), Hosts: hosts, Created: r.Time, By: r.By, PEM: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: r.DER[0]}))}, r.Follows, nil
+}
+
+// Pending returns the pending request of a key, or nil. It also answers where the key is not, or its slot is closed.
+func (i *Issuing) Pending(ctx context.Context, slot, fingerprint string) (*PendingRequest, error) {
+	request, follows, err := i.pending(slot, fingerprint)
+	if request == nil {
+		return nil, err
+	}
+	if h, err := i.find(ctx, slot, fingerprint); err == nil && h.answers(follows) {
+		return nil, nil
+	}
+	return request, nil
+}
+
+// answers reports whether the key has got a certificate since it had the one with a SHA-256. Other programs store certificates, too.
+func (h held) answers(follows string) bool { return len(h.chain) > 0 && h.current() != follows }

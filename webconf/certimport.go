@@ -1,0 +1,130 @@
+package webconf
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// Importing a certificate, and putting an earlier one back.
+
+// confirmView shows what an import changes, and repeats it with the person's consent.
+type confirmView struct {
+	*issuing.Unconfirmed
+	Back      string // the key's certificate page
+	Action    string // below it
+	Button    string
+	Name      string // of the field that says which certificate it is
+	Value     string
+	Replaces  string
+	Multipart bool
+}
+
+// Purpose returns what people call one of cluster.HeldKinds.
+func (confirmView) Purpose(kind string) string { return purposeWords[kind] }
+
+func consentOf(f *form) issuing.Consent {
+	return issuing.Consent{Confirm: f.text("confirm") != "", Replaces: f.text("replaces")}
+}
+
+// importCertificate takes a certificate as a file or as text.
+func importCertificate(c *call) error {
+	r := c.Request()
+	if err := r.ParseMultipartForm(maxForm); err != nil {
+		return invalid("the form data is malformed")
+	}
+	f := c.readForm("import")
+	content, err := base64.StdEncoding.DecodeString(f.text("confirmed_file"))
+	if err != nil {
+		return invalid("the form data is malformed")
+	}
+	if len(content) == 0 {
+		content = []byte(f.text("text"))
+	}
+	if file, _, err := r.FormFile("file"); err == nil {
+		defer file.Close()
+		if content, err = io.ReadAll(file); err != nil {
+			return err
+		}
+	}
+	if len(content) == 0 {
+		f.fail("file", "Choose the file that the CA sent, or paste its text.")
+		return showCertify(c, f)
+	}
+	slot, fp := c.theKey()
+	err = c.m.Issuing.ImportWith(r.Context(), c.actor, slot, fp, content, consentOf(f))
+	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
+		return c.askToConfirm(confirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "confirmed_file", Value: base64.StdEncoding.EncodeToString(content), Multipart: true})
+	}
+	if err != nil {
+		return c.again(f, "file", err, showCertify)
+	}
+	return c.done(paths.Certificate(slot, fp), "The certificate was imported. It is stored with the key.")
+}
+
+func putCertificateBack(c *call) error {
+	f := c.readForm("put-back")
+	slot, fp := c.theKey()
+	err := c.m.Issuing.PutBack(c.Request().Context(), c.actor, slot, fp, f.text("sha256"), consentOf(f))
+	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
+		return c.askToConfirm(confirmView{Unconfirmed: u, Action: "put-back", Button: "Put certificate back", Name: "sha256", Value: u.After.SHA256})
+	}
+	if err != nil {
+		return c.again(f, "", err, showCertify)
+	}
+	return c.done(paths.Certificate(slot, fp), "The earlier certificate was put back. It is stored with the key.")
+}
+
+func (c *call) askToConfirm(v confirmView) error {
+	return c.show(newConfirmPage(v, paths.Certificate(c.theKey())))
+}
+
+func newConfirmPage(v confirmView, back string) page {
+	if v.Back, v.Replaces = back, issuing.NoCertificate; v.Before != nil {
+		v.Replaces = v.Before.SHA256
+	}
+	f := newForm("confirm", nil)
+	f.status = http.StatusConflict // a script that posts the form must not take this page for success
+	return page{Name: "certconfirm", Title: "Confirm change of certificate", Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}, {"Certificate", back}}, Form: f, Data: v}
+}
+
+// inAPI gives the refusal of an unconfirmed import its own code, and names the way out.
+func inAPI(err error) error {
+	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
+		return &spoken{status: http.StatusConflict, code: "unconfirmed", err: fmt.Errorf(`%w. To proceed, repeat it with --confirm, or with "confirm": true in the API`, u)}
+	}
+	return err
+}
+
+func apiImportCertificate(c *call, q struct {
+	File []byte `json:"file"` // as the CA sent it
+	issuing.Consent
+}) (issuing.Status, error) {
+	slot, fp, err := c.findKey()
+	if err == nil {
+		err = c.m.Issuing.ImportWith(c.Request().Context(), c.actor, slot, fp, q.File, q.Consent)
+	}
+	if err != nil {
+		return issuing.Status{}, inAPI(err)
+	}
+	return apiCertificate(c)
+}
+
+func apiPutCertificateBack(c *call, q struct {
+	SHA256 string `json:"sha256"` // of an earlier certificate
+	issuing.Consent
+}) (issuing.Status, error) {
+	slot, fp, err := c.findKey()
+	if err == nil {
+		err = c.m.Issuing.PutBack(c.Request().Context(), c.actor, slot, fp, q.SHA256, q.Consent)
+	}
+	if err != nil {
+		return issuing.Status{}, inAPI(err)
+	}
+	return apiCertificate(c)
+}

@@ -1,0 +1,53 @@
+package webconf
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+)
+
+func (c *call) pendingRequest() (*issuing.PendingRequest, error) {
+	ctx, cancel := context.WithTimeout(c.Request().Context(), lookTime)
+	defer cancel()
+	slot, fp := c.theKey()
+	return c.m.Issuing.Pending(ctx, slot, fp)
+}
+
+// keptFile sends the pending request of a key as request.csr, or one of its earlier or issued certificates as SHA256.pem or SHA256-chain.pem.
+func keptFile(c *call) error {
+	notFound := &cluster.Error{Code: cluster.NotFound, Message: "this key has no such certificate or pending request"}
+	if c.Param("file") == "request.csr" {
+		request, err := c.pendingRequest()
+		if err != nil {
+			return err
+		}
+		if request == nil {
+			return notFound
+		}
+		c.attach(fileName(request.Name) + ".csr")
+		return c.Blob(http.StatusOK, pemType, []byte(request.PEM))
+	}
+	name, isPEM := strings.CutSuffix(c.Param("file"), ".pem")
+	if !isPEM {
+		return notFound
+	}
+	slot, fp := c.theKey()
+	st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
+	if err != nil {
+		return err
+	}
+	digest, chain := strings.CutSuffix(name, "-chain")
+	kept, err := issuing.FindKept(slices.Concat(st.Earlier, st.Issued), digest)
+	if err != nil {
+		return notFound
+	}
+	c.attach(fileName(kept.Name) + "-" + kept.SHA256[:8] + strings.TrimPrefix(c.Param("file"), digest))
+	if chain {
+		return c.Blob(http.StatusOK, pemType, []byte(kept.ChainPEM))
+	}
+	return c.Blob(http.StatusOK, pemType, []byte(kept.PEM))
+}
