@@ -243,6 +243,9 @@ func refusesKeyFiles(t *testing.T, p importPage) {
 	flipped := f.read("openssl.p12")
 	flipped[len(flipped)-20] ^= 1 // in the MAC
 	f.write("flipped.p12", flipped)
+	flipped = f.read("openssl.p12")
+	flipped[bytes.LastIndex(flipped, []byte("\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0c"))+15] ^= 1 // in the salt after the key's PBKDF2
+	f.write("flipped-key.p12", flipped)
 	// 2048 iterations become 8,388,607, and the salt is one byte shorter for it.
 	costly := f.read("aes-sha1.der")
 	at := bytes.Index(costly, []byte{2, 2, 8, 0, 0x30})
@@ -283,11 +286,12 @@ func refusesKeyFiles(t *testing.T, p importPage) {
 		{"cut.pem", "", "file", "incomplete"},
 		{"cut.p12", pw, "file", "damaged"},
 		{"flipped.p12", pw, "file", "The password is correct, but the file is damaged"},
+		{"flipped-key.p12", pw, "file", "The password is correct, but the file is damaged"},
 		{"aes.pem", "", "password", "protected by a password"},
 		{"openssl.p12", "", "password", "protected by a password"},
-		{"aes.pem", "wrong", "password", "The password is wrong"},
-		{"no-mac.p12", "wrong", "password", "The password is wrong"},
-		{"sha512.p12", "wrong", "password", "The password is wrong."},
+		{"aes.pem", "wrong", "password", "The password is wrong, or the file is damaged."},
+		{"no-mac.p12", "wrong", "password", "The password is wrong."},
+		{"sha512.p12", "wrong", "password", "The password is wrong, or the file is damaged."},
 		{"openssl.p12", "wrong", "password", "The password is wrong."},
 	} {
 		if got := p.read(want.file, want.password); got.Field != "key-"+want.field || !strings.Contains(got.Problem, want.problem) {

@@ -35,9 +35,10 @@ export const iterationsOf = ({ algorithmId, algorithmParams }, subject) => {
   return iterationCount;
 };
 
-// A WrongPassword is thrown where nothing speaks for the password.
+// A WrongPassword is thrown if nothing accepts the password. Unless that is certain, a damaged file looks the same.
 export class WrongPassword extends Refusal {
-  constructor(typed, message) {
+  constructor(typed, certain) {
+    const message = certain ? "The password is wrong." : "The password is wrong, or the file is damaged.";
     super(typed ? message : "The file is protected by a password. Enter it.", "password");
   }
 }
@@ -68,7 +69,7 @@ export class Password {
       this.accepted = true;
       return element;
     } catch {
-      throw new WrongPassword(this.text, "The password is wrong, or the encrypted key is damaged.");
+      throw new WrongPassword(this.text, false);
     }
   }
 

@@ -65,17 +65,16 @@ export const readPKCS12 = async (element, password, found) => {
   for (const part of encrypted) iterationsOf(part.contentEncryptionAlgorithm, certificatesAre);
 
   const intact = macData && (await macFits(macData, content, password));
-  let opened = true;
-  try {
-    await addBags(bags, password, found);
-    for (const part of encrypted) await addBags(bagsIn(await password.open(part, certificatesAre)), password, found);
-  } catch (error) {
-    if (!(error instanceof WrongPassword) || !(macData || password.accepted)) throw error;
-    opened = false;
-  }
-  if (opened && (intact || !macData)) return;
-  // The password is wrong only if neither the integrity check nor any cipher accepts it.
+  let rejected = 0;
+  const count = (error) => {
+    if (!(error instanceof WrongPassword)) throw error;
+    rejected++;
+  };
+  await addBags(bags, password, found).catch(count);
+  for (const part of encrypted) await password.open(part, certificatesAre).then((safe) => addBags(bagsIn(safe), password, found)).catch(count);
+  if (rejected === 0 && (intact || !macData)) return;
   if (intact) throw unsupported("The password is correct, but a part of the file is encrypted with a second password or another encoding of this one");
   if (password.accepted) throw new Refusal("The password is correct, but the file is damaged or has a second password. Get a new copy, or try “keyferry keys import” on the node.");
-  throw new WrongPassword(password.text, "The password is wrong.");
+  // Damage in one place can fail the integrity check and one cipher, but not two.
+  throw new WrongPassword(password.text, rejected > 1);
 };

@@ -18,6 +18,11 @@ const blame = (field, message) => {
   inputs[field]?.focus();
 };
 
+const ready = () => {
+  status.textContent = "";
+  button.disabled = false;
+};
+
 const start = ([{ readFile }, { carry }, { Refusal, fromBase64, toBase64 }]) => {
   const pem = (der) => `-----BEGIN CERTIFICATE-----\n${toBase64(der)}\n-----END CERTIFICATE-----\n`;
 
@@ -42,12 +47,12 @@ const start = ([{ readFile }, { carry }, { Refusal, fromBase64, toBase64 }]) => 
       inputs.password.value = ""; // or the browser offers to save it
       form.submit();
     } catch (error) {
-      status.textContent = "";
-      button.disabled = false;
+      ready();
       blame(error.field ?? "file", error instanceof Refusal ? error.message : `This browser cannot encrypt the key (${error.message}). Use “keyferry keys import” on the node instead.`);
     }
   });
-  button.disabled = false;
+  window.addEventListener("pageshow", ready); // after "Back", a browser may show the page as it was left
+  ready();
 };
 
 if (window.crypto?.subtle) {
