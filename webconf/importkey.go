@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -71,24 +72,32 @@ func importKey(c *call) error {
 		}
 		b.Kind = kind
 	}
+	if key, ok := uncertifiedKey(c, slot, b); ok && certificates.own != nil {
+		return finishKeyImport(c, key, fmt.Sprintf("The key %s is already on %s.", key.Label, key.Node), certificates, f.secret("others"))
+	}
 	made, err := c.m.Issuing.Bring(c.Request().Context(), c.actor, slot, b)
 	if err != nil {
 		return c.again(f, issuing.Field(err), err, showImportKey)
 	}
-	stored, left := certificates.store(c, made)
-	awaitCopies(c, slot, made.Fingerprint)
-	return reportImportedKey(c, made, stored, left, f.secret("others"))
+	return finishKeyImport(c, made, fmt.Sprintf("The key %s was imported on %s.", made.Label, made.Node), certificates, f.secret("others"))
 }
 
-// reportImportedKey leads to the page of the key's certificate, and says what is left in the file. others is the number of objects that are
-// neither key nor certificate; a program that sends the form without it may have left anything behind.
-func reportImportedKey(c *call, made issuing.Created, stored int, left []string, others string) error {
-	note := fmt.Sprintf("The key %s was imported on %s.", made.Label, made.Node)
+// uncertifiedKey finds the key if an earlier import stored it without its certificate, so that the same file can complete it.
+func uncertifiedKey(c *call, slot string, b issuing.BroughtKey) (issuing.Created, bool) {
+	s, err := c.m.Issuing.Status(c.Request().Context(), slot, syncpkg.Key{Public: b.Public}.Fingerprint())
+	return issuing.Created{Slot: slot, Node: s.Node, Label: s.Label, Fingerprint: s.Fingerprint}, err == nil && s.Label == b.Label && len(s.Chain) == 0 && !b.Escrow
+}
+
+// finishKeyImport stores the certificates of a key, and says what is left in the file. others is the number of objects that are neither key
+// nor certificate; a program that sends the form without it may have left anything behind.
+func finishKeyImport(c *call, key issuing.Created, note string, certificates keyCertificates, others string) error {
+	stored, left := certificates.store(c, key)
+	awaitCopies(c, key.Slot, key.Fingerprint)
 	switch {
 	case stored == 1:
-		note += " Its certificate was imported too."
+		note += " Its certificate was imported."
 	case stored > 1:
-		note += fmt.Sprintf(" The %d certificates of its chain were imported too.", stored)
+		note += fmt.Sprintf(" The %d certificates of its chain were imported.", stored)
 	}
 	if others != "0" && others != "" {
 		left = append(left, "The file also contains other data, such as a secret key, a request or a revocation list, which was not imported.")
@@ -99,5 +108,5 @@ func reportImportedKey(c *call, made issuing.Created, stored int, left []string,
 	if len(left) > 0 {
 		c.warn(strings.Join(left, " ") + " Keep the file until you have what you need from it.")
 	}
-	return c.done(paths.Certificate(made.Slot, made.Fingerprint), note)
+	return c.done(paths.Certificate(key.Slot, key.Fingerprint), note)
 }

@@ -113,7 +113,7 @@ func TestImportKeyInABrowser(t *testing.T) {
 	p.look("import-key-password")
 
 	p.open()
-	p.submit("openssl.p12", keyFilePassword, "www", "", "The key www was imported on node1. The 3 certificates of its chain were imported too. Delete the file and its backups.")
+	p.submit("openssl.p12", keyFilePassword, "www", "", "The key www was imported on node1. The 3 certificates of its chain were imported. Delete the file and its backups.")
 	signsAs(t, a, "www", files.certificate("www"))
 	onlyWrapped(t, wire.String(), files)
 
@@ -121,7 +121,7 @@ func TestImportKeyInABrowser(t *testing.T) {
 	p.submit("mixed.pem", "", "www", "", `A key with the label "www" already exists`, "Choose the file and enter its password again")
 	p.look("import-key-label")
 	p.submit("mixed.pem", "", "ca", cluster.UseOther, "The certificate in the file is for another use: CA.")
-	p.submit("mixed.pem", "", "ca", "", "The 2 certificates of its chain were imported too.", "were not imported: “CN=other”.", "also contains other data", "Keep the file")
+	p.submit("mixed.pem", "", "ca", "", "The 2 certificates of its chain were imported.", "were not imported: “CN=other”.", "also contains other data", "Keep the file")
 	p.look("import-key-left")
 	p.open()
 	p.submit("foreign.pem", "", "other", cluster.UseOCSP, "none in the file is for this key: “CN=www”.", "Keep the file")

@@ -60,11 +60,14 @@ func TestImportKeyForm(t *testing.T) {
 		return append(fields, "certificates", more+certificate, "others", "0")
 	}
 
-	released, _ := wrappedKeyForm(t, a, "CA", "released", time.Now())
-	r := b.follow(b.post(path, append(released, "use", cluster.UseOther)...))
+	released, certificate := wrappedKeyForm(t, a, "CA", "released", time.Now())
+	r := b.follow(b.post(path, append(released, "use", cluster.UseCA)...))
 	r.wants(t, http.StatusOK, "The key released was imported on node1.")
 	lacks(t, r, advice)
 	b.post(path, slices.Concat([]string{"label", "again"}, released[2:])...).wants(t, http.StatusUnprocessableEntity, "This key is already in slot", "Choose the file")
+	complete := append(released, "certificates", certificate, "others", "0")
+	b.follow(b.post(path, complete...)).wants(t, http.StatusOK, "The key released is already on node1. Its certificate was imported.", advice)
+	b.post(path, complete...).wants(t, http.StatusUnprocessableEntity, "already exists")
 
 	r = b.follow(b.post(path, withCertificate("early", time.Now().AddDate(0, 1, 0), "")...))
 	r.wants(t, http.StatusOK, "The key early was imported", "The certificates in the file were not imported.", "valid only from", "Keep the file")
@@ -72,7 +75,7 @@ func TestImportKeyForm(t *testing.T) {
 
 	// As much as the script sends, in characters that are all escaped.
 	padding := strings.Repeat("/", maxKeyCertificates-1000) + "\n"
-	b.follow(b.post(path, withCertificate("large", time.Now(), padding)...)).wants(t, http.StatusOK, "Its certificate was imported too.", advice)
+	b.follow(b.post(path, withCertificate("large", time.Now(), padding)...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
 	apply(&cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts})
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "master")).wants(t, http.StatusOK, "Used for new keys")
@@ -85,7 +88,7 @@ func TestImportKeyForm(t *testing.T) {
 	if r := b.get(request); !strings.Contains(r.body, `href="`+path+`"`) {
 		t.Errorf("the approved request does not lead back to the form: %s", r.text())
 	}
-	b.follow(b.post(path, approved...)).wants(t, http.StatusOK, "Its certificate was imported too.", advice)
+	b.follow(b.post(path, approved...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
 	// The certificate decides, although the slot would take the key for another use.
 	apply(&cluster.SetPartition{Slot: "CA", Uses: []string{cluster.UseOther}, Accounts: cluster.AllAccounts})
