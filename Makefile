@@ -10,7 +10,7 @@ PORT_BASE ?= 8440
 
 # What building and the demo need, and what the tests need on top of it.
 DEMO_PKGS := gcc libc6-dev softhsm2 opensc openssl
-TEST_PKGS := curl iproute2 libnss3 libnss3-tools gnutls-bin jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 optional:opendnssec-enforcer-sqlite3
+TEST_PKGS := curl iproute2 libnss3 libnss3-tools gnutls-bin putty-tools libbcprov-java jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 optional:opendnssec-enforcer-sqlite3
 
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')

@@ -25,6 +25,7 @@ func TestDemo(t *testing.T) {
 	t.Run("pkcs11-tool", func(t *testing.T) { foreignKey(t, d) })
 	t.Run("keytool", func(t *testing.T) { javaKey(t, d) })
 	t.Run("CA program", func(t *testing.T) { caProgram(t, d) })
+	t.Run("key files", func(t *testing.T) { importedKeys(t, d) })
 	t.Run("memory", func(t *testing.T) {
 		needRoot(t)
 		noKeysInMemory(t, d)

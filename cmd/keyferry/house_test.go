@@ -29,7 +29,7 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/checklist", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/words"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/keyfile", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/words"},
 	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "node/acts", "node/codefiles", "node/store", "syncpkg"},
@@ -68,6 +68,7 @@ var house = map[string][]string{
 	"internal/certs":           {"pubkey"},
 	"internal/checklist":       {"cluster", "internal/backedup", "node/acts"},
 	"internal/bubble":          {},
+	"internal/keyfile":         {"identity", "internal/certs", "pubkey"},
 	"internal/seed":            {},
 	"internal/testreport":      {},
 	"node/store":               {},
@@ -107,7 +108,7 @@ var owners = map[string][]string{
 	"github.com/pelletier/go-toml": {"cmd/keyferry"},
 	"github.com/prometheus/":       {"webconf"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
-	"golang.org/x/crypto":          {"node", "pubkey"},
+	"golang.org/x/crypto":          {"internal/keyfile", "node", "pubkey"},
 	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster"},
 }
 

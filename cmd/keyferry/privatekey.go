@@ -1,87 +1,60 @@
 package main
 
 import (
-	"bytes"
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/rsa"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
-	"encoding/pem"
+	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/internal/keyfile"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/pubkey"
+	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
-	"github.com/youmark/pkcs8"
-	"software.sslmate.com/src/go-pkcs12"
 )
 
 func (a *app) keysImport() *cobra.Command {
 	var b issuing.BroughtKey
+	var choice string
 	c := &cobra.Command{
 		Use:   "import SLOT FILE --label NAME",
 		Short: "Import a private key from a file",
-		Long: `Import a private key from PKCS #8, PKCS #12 or PEM, with the certificates in the file. Create a new key
-instead if you can: nobody knows who has copies of the file.
+		Long: `Import an RSA or EC key with its certificates from PKCS #12 (.p12, .pfx), PEM, DER, OpenSSH or JWK.
+Create a new key instead if you can: nobody knows who has copies of the file.
 
 This command encrypts the key for the HSM, so the daemon never has it in plaintext. Delete the file and
-its backups afterwards. The password is read from the terminal or from standard input.`,
-		Example: "  keyferry keys import web server.p12 --label www",
+its backups afterwards. If the file needs a password, it is read from the terminal or from standard input.`,
+		Example: "  keyferry keys import web server.p12 --label www\n  keyferry keys import RootCA keystore.p12 --key signKey --label root",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if b.Label == "" {
 				return errors.New("name the key with --label: programs find it by that")
 			}
-			file, err := os.ReadFile(args[1])
-			if err != nil {
-				return err
-			}
-			defer clear(file)
-			key, certs, err := privateKey(file, func() ([]byte, error) {
-				list, err := a.secrets("Password of " + args[1])
+			key, err := keyfile.Read(args[1], choice, func(prompt string) ([]byte, error) {
+				list, err := a.secrets(prompt)
 				if err != nil {
 					return nil, err
 				}
 				return list[0], nil
 			})
 			if err != nil {
-				return fmt.Errorf("%s: %w", args[1], err)
+				return err
 			}
-			to, err := get[map[string][]byte](c.Context(), a.client(), "/slots/"+segment(args[0])+"/keys/receiver")
+			defer clear(key.Private)
+			fingerprint, err := a.importKey(c.Context(), args[0], b, key)
 			if err != nil {
 				return err
 			}
-			if err := carry(&b, to["transport"], key); err != nil {
-				return err
-			}
-			if b.Kind == "" && len(certs) > 0 {
-				b.Kind = kindIn(certs, b.Public)
-			}
-			made, err := post[issuing.Created](c.Context(), a.client(), "/slots/"+segment(args[0])+"/keys/import", b)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(a.out, "The %s key %s was imported on %s. Its fingerprint is %s.\n", made.Type, made.Label, made.Node, made.Fingerprint)
-			if len(certs) == 0 {
-				return nil
-			}
-			if _, err := post[issuing.Status](c.Context(), a.client(), keyPath(args[0], made.Fingerprint)+"/certificate/import", map[string][]byte{"file": certs}); err != nil {
-				return fmt.Errorf("the key was imported, but not its certificate: %w", err)
-			}
-			fmt.Fprintln(a.out, "Its certificate was imported, too.")
-			return nil
+			return a.importCertificatesOf(c.Context(), keyPath(args[0], fingerprint), key)
 		},
 	}
 	c.Flags().BoolVar(&b.Escrow, "escrow", false, "also keep the key in escrow")
 	c.Flags().StringVar(&b.Label, "label", "", "`name` of the key (CKA_LABEL)")
+	c.Flags().StringVar(&choice, "key", "", "`name` or number of the key, if the file contains several")
 	c.Flags().StringVar(&b.Kind, "use", "", "what it is for: `ca`, ocsp or other; by default as its certificate says")
 	c.Flags().StringVar(&b.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; random by default")
 	c.Flags().BoolVar(&b.Decrypt, "decrypt", false, "also use it for decryption")
@@ -89,162 +62,101 @@ its backups afterwards. The password is read from the terminal or from standard 
 	return c
 }
 
-// kindIn is what a key is for, as its certificate among those of a file says.
-func kindIn(certs, public []byte) string {
-	for b, rest := pem.Decode(certs); b != nil; b, rest = pem.Decode(rest) {
-		own, err := pubkey.OfCertificate(b.Bytes)
-		if err != nil || !bytes.Equal(own.DER(), public) {
-			continue
+// importKey wraps a key for the HSM and stores it, unless an earlier import stopped before the certificate.
+func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, key *keyfile.Key) (fingerprint string, err error) {
+	b.Public = key.Public.DER()
+	if len(key.Own) > 0 {
+		// If this fails, the key is absent or the import below gives the cause.
+		s, err := get[issuing.Status](ctx, a.client(), keyPath(slot, syncpkg.Key{Public: b.Public}.Fingerprint())+"/certificate")
+		if err == nil && s.Label == hsm.Shown(b.Label) && len(s.Chain) == 0 {
+			fmt.Fprintf(a.out, "The %s key %s is already on %s, without a certificate. Its fingerprint is %s.\n", s.Type, s.Label, s.Node, s.Fingerprint)
+			if b.Escrow || b.Decrypt || b.ID != "" {
+				fmt.Fprintln(a.out, "The key stays as it was first imported: --id, --decrypt and --escrow have no effect now.")
+			}
+			return s.Fingerprint, nil
 		}
-		switch use, err := pubkey.UseOfCertificate(b.Bytes); {
-		case err == nil && use.CA:
-			return cluster.UseCA
-		case err == nil && use.OCSP:
-			return cluster.UseOCSP
+		if b.Kind == "" {
+			b.Kind = kindOfCertificate(key.Own[0])
 		}
+	}
+	to, err := get[map[string][]byte](ctx, a.client(), "/slots/"+segment(slot)+"/keys/receiver")
+	if err != nil {
+		return "", err
+	}
+	if b.Carried, err = hsm.Carry(to["transport"], key.Private, b.Public); err != nil {
+		return "", err
+	}
+	made, err := post[issuing.Created](ctx, a.client(), "/slots/"+segment(slot)+"/keys/import", b)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprintf(a.out, "The %s key %s was imported on %s. Its fingerprint is %s.\n", made.Type, made.Label, made.Node, made.Fingerprint)
+	if key.PSS {
+		fmt.Fprintln(a.out, "The file limits the key to RSA-PSS. In the HSM, it is an ordinary RSA key without that limit.")
+	}
+	return made.Fingerprint, nil
+}
+
+// kindOfCertificate returns what the key of a certificate is for.
+func kindOfCertificate(c *certs.Certificate) string {
+	if c.IsCA() {
+		return cluster.UseCA
+	}
+	if use, err := pubkey.UseOfCertificate(c.Raw); err == nil && use.OCSP {
+		return cluster.UseOCSP
 	}
 	return cluster.UseOther
 }
 
-// carry wraps a private key for the HSM.
-func carry(b *issuing.BroughtKey, transport []byte, key crypto.Signer) error {
-	private, err := x509.MarshalPKCS8PrivateKey(key)
+// importCertificatesOf stores the chain of a key, and says what became of each certificate in its file.
+func (a *app) importCertificatesOf(ctx context.Context, path string, key *keyfile.Key) error {
+	defer a.reportForeignCertificates(key)
+	if len(key.Own) == 0 {
+		fmt.Fprintln(a.out, "The file contains no certificate for this key.")
+		return nil
+	}
+	sent := slices.Concat(key.Own, key.Issuers)
+	var file []byte
+	for _, c := range sent {
+		file = append(file, c.PEM()...)
+	}
+	s, err := post[issuing.Status](ctx, a.client(), path+"/certificate/import", map[string][]byte{"file": file})
+	if err == nil && len(s.Chain) == 0 {
+		err = errors.New("the token does not show it")
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("the key was imported, but not its certificate: %w\nTo finish, run this command again when that is resolved, or use \"keyferry keys import-certificate\"", err)
 	}
-	defer clear(private)
-	if b.Public, err = x509.MarshalPKIXPublicKey(key.Public()); err != nil {
-		return err
+	fmt.Fprintf(a.out, "Its certificate was imported, too.\n  Subject: %s, valid until %s\n", s.Chain[0].Subject, s.Chain[0].Until.Format("2006-01-02"))
+	for _, issuer := range s.Chain[1:] {
+		fmt.Fprintf(a.out, "  Issuer: %s\n", issuer.Subject)
 	}
-	b.Carried, err = hsm.Carry(transport, private, b.Public)
-	return err
+	if s.Missing != "" {
+		fmt.Fprintf(a.out, "The certificate of the issuer %s is missing: add it with \"keyferry keys import-certificate\".\n", s.Missing)
+	}
+	a.listCertificates("are not part of the key's current chain", slices.DeleteFunc(sent, func(c *certs.Certificate) bool {
+		return slices.ContainsFunc(s.Chain, func(stored issuing.Certificate) bool { return stored.SHA256 == c.SHA256() })
+	}))
+	return nil
 }
 
-// privateKey finds the one private key in a file, and the certificates beside it in PEM. It goes by what is in the file, and not by its
-// name.
-func privateKey(file []byte, password func() ([]byte, error)) (crypto.Signer, []byte, error) {
-	if bytes.Contains(file[:min(len(file), 16)], []byte{2, 1, 3}) { // version 3 of PKCS #12 (RFC 7292)
-		return inPKCS12(file, password)
+func (a *app) reportForeignCertificates(key *keyfile.Key) {
+	a.listCertificates("do not belong to this key, and were not imported", key.Others)
+	if key.Unreadable > 0 {
+		fmt.Fprintf(a.out, "%s in the file could not be read or imported.\n", acts.Plural(key.Unreadable, "certificate"))
 	}
-	blocks, err := pemBlocks(file)
-	if err != nil {
-		return nil, nil, err
-	}
-	var keys []crypto.Signer
-	var certs bytes.Buffer
-	for _, b := range blocks {
-		if b.Type == "CERTIFICATE" {
-			if err := pem.Encode(&certs, b); err != nil {
-				return nil, nil, err
-			}
-			continue
-		}
-		if !strings.HasSuffix(b.Type, "PRIVATE KEY") {
-			continue
-		}
-		key, err := parsePrivateKey(b, password)
-		if err != nil {
-			return nil, nil, err
-		}
-		keys = append(keys, key)
-	}
-	switch len(keys) {
-	case 0:
-		return nil, nil, errors.New("there is no private key in PKCS #8, PKCS #12 or PEM in this file")
-	case 1:
-		return keys[0], certs.Bytes(), nil
-	}
-	return nil, nil, fmt.Errorf("the file contains %d private keys: save each in a file of its own, and import them one by one", len(keys))
 }
 
-// pemBlocks are the objects in a PEM file as people have it, or the one in a DER file.
-func pemBlocks(file []byte) ([]*pem.Block, error) {
-	if len(file) > 2 && file[0] == 0x30 && !bytes.Contains(file, []byte("-----BEGIN")) {
-		return []*pem.Block{{Type: "PRIVATE KEY", Bytes: file}}, nil
+func (a *app) listCertificates(which string, list []*certs.Certificate) {
+	const most = 10
+	if len(list) == 0 {
+		return
 	}
-	text, err := identity.Text(file)
-	if err != nil {
-		return nil, err
+	fmt.Fprintf(a.out, "These certificates in the file %s:\n", which)
+	for _, c := range list[:min(len(list), most)] {
+		fmt.Fprintf(a.out, "  %s, valid until %s\n", c.Subject, c.NotAfter.Format("2006-01-02"))
 	}
-	var list []*pem.Block
-	for b, rest := pem.Decode(text); b != nil; b, rest = pem.Decode(rest) {
-		list = append(list, b)
+	if len(list) > most {
+		fmt.Fprintf(a.out, "  and %d more\n", len(list)-most)
 	}
-	return list, nil
-}
-
-func parsePrivateKey(b *pem.Block, password func() ([]byte, error)) (crypto.Signer, error) {
-	if b.Headers["DEK-Info"] != "" {
-		return nil, errors.New("the key is encrypted in an old way that is not secure: convert the file with \"openssl pkcs8 -topk8\"")
-	}
-	var key any
-	var err error
-	if key, err = x509.ParsePKCS8PrivateKey(b.Bytes); err != nil {
-		if rsaKey, err := x509.ParsePKCS1PrivateKey(b.Bytes); err == nil {
-			return rsaKey, nil
-		}
-		if ecKey, err := x509.ParseECPrivateKey(b.Bytes); err == nil {
-			return ecKey, nil
-		}
-		if _, encrypted := encryptedBy(b.Bytes); !encrypted {
-			return nil, fmt.Errorf("the private key cannot be read: %w", err)
-		}
-		code, err := password()
-		if err != nil {
-			return nil, err
-		}
-		defer clear(code)
-		if key, _, err = pkcs8.ParsePrivateKey(b.Bytes, code); err != nil {
-			if strings.Contains(err.Error(), "incorrect password") {
-				return nil, errors.New("the password is wrong")
-			}
-			return nil, fmt.Errorf("the key is encrypted in a way that is not supported (%w): convert the file with \"openssl pkcs8 -topk8\"", err)
-		}
-	}
-	return signer(key)
-}
-
-// encryptedBy tells the algorithm of an encrypted PKCS #8 key (RFC 5958, section 3).
-func encryptedBy(der []byte) (asn1.ObjectIdentifier, bool) {
-	var encrypted struct {
-		Algorithm pkix.AlgorithmIdentifier
-		Data      []byte
-	}
-	rest, err := asn1.Unmarshal(der, &encrypted)
-	return encrypted.Algorithm.Algorithm, err == nil && len(rest) == 0
-}
-
-func signer(key any) (crypto.Signer, error) {
-	switch k := key.(type) {
-	case *rsa.PrivateKey:
-		return k, nil
-	case *ecdsa.PrivateKey:
-		return k, nil
-	}
-	return nil, errors.New("only RSA and EC keys can be imported")
-}
-
-func inPKCS12(file []byte, password func() ([]byte, error)) (crypto.Signer, []byte, error) {
-	code, err := password()
-	if err != nil {
-		return nil, nil, err
-	}
-	defer clear(code)
-	key, cert, issuers, err := pkcs12.DecodeChain(file, string(code))
-	switch {
-	case errors.Is(err, pkcs12.ErrIncorrectPassword):
-		return nil, nil, errors.New("the password is wrong")
-	case err != nil && strings.Contains(err.Error(), "exactly one key bag"):
-		return nil, nil, errors.New("the file contains several private keys: export each into a file of its own, and import them one by one")
-	case err != nil:
-		return nil, nil, fmt.Errorf("the PKCS #12 file cannot be read: %w", err)
-	}
-	var certs bytes.Buffer
-	for _, c := range append([]*x509.Certificate{cert}, issuers...) {
-		if err := pem.Encode(&certs, &pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}); err != nil {
-			return nil, nil, err
-		}
-	}
-	found, err := signer(key)
-	return found, certs.Bytes(), err
 }

@@ -2,101 +2,82 @@ package main
 
 import (
 	"bytes"
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/identity"
-	"software.sslmate.com/src/go-pkcs12"
 )
 
-// TestPrivateKeyFiles reads keys as OpenSSL and other programs write them.
-func TestPrivateKeyFiles(t *testing.T) {
-	openssl := hsmtest.Tool(t, "openssl")
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
+// keyFiles has four programs each write a PKCS #12 file with a key of its own. The root has a certificate of version 1.
+const keyFiles = `
+openssl req -new -newkey rsa:2048 -nodes -subj /CN=openssl -keyout openssl.key -out request
+openssl x509 -req -in request -signkey openssl.key -days 900 -out openssl.pem
+for k in pk12util certtool keytool later lonely; do
+	openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$k -keyout $k.key |
+		openssl x509 -req -CA openssl.pem -CAkey openssl.key -days 400 -out $k.pem
+	openssl pkcs12 -export -inkey $k.key -in $k.pem -certfile openssl.pem -name $k -passout pass:secret -out $k.source
+done
+openssl pkcs12 -export -legacy -inkey openssl.key -in openssl.pem -passout pass:secret -out openssl.p12
+mkdir db; certutil -N -d sql:db --empty-password
+pk12util -i pk12util.source -d sql:db -W secret; pk12util -o pk12util.p12 -n pk12util -d sql:db -W secret
+certtool --to-p12 --load-privkey certtool.key --load-certificate certtool.pem --p12-name x --password secret --outfile certtool.p12
+keytool -importkeystore -srckeystore keytool.source -srcstorepass secret -destkeystore keytool.p12 -deststorepass secret
+cat lonely.key later.pem >mixed
+cat later.key lonely.key later.pem >two
+`
+
+// importedKeys imports the files of other programs on node1, and has each key sign on node2.
+func importedKeys(t *testing.T, d *testDemo) {
+	for _, tool := range []string{"openssl", "pk12util", "certtool", "keytool"} {
+		hsmtest.Tool(t, tool)
 	}
-	der, err := identity.Start("x", nil, key, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	plain, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	asPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: plain})
-	both := append(bytes.Clone(asPEM), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "key"), asPEM, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	made := func(args ...string) []byte {
+	dir, slot := t.TempDir(), d.Slots[0].Label
+	shell := func(script, in string) []byte {
 		t.Helper()
-		out, err := exec.CommandContext(t.Context(), openssl, append(args, "-in", filepath.Join(dir, "key"))...).Output()
+		var errs bytes.Buffer
+		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
+		cmd.Dir, cmd.Stdin, cmd.Stderr = dir, strings.NewReader(in), &errs
+		out, err := cmd.Output()
 		if err != nil {
-			t.Fatalf("openssl %v: %v", args, err)
+			t.Fatalf("%s: %v\n%s", script, err, &errs)
 		}
 		return out
 	}
-	p12 := func(e *pkcs12.Encoder) []byte {
+	imports := func(in, file, label, says string, more ...string) {
 		t.Helper()
-		b, err := e.Encode(key, cert, nil, "right")
+		out, err := d.keyferry(0, in, append([]string{"keys", "import", slot, filepath.Join(dir, file), "--label", label}, more...)...)
 		if err != nil {
-			t.Fatal(err)
+			out = "refused: " + err.Error()
 		}
-		return b
-	}
-	for name, c := range map[string]struct {
-		file  []byte
-		certs int
-		says  string
-	}{
-		"PKCS #8":              {plain, 0, ""},
-		"PEM with certificate": {both, 1, ""},
-		"Windows":              {append([]byte("\xef\xbb\xbfMy key\r\n"), bytes.ReplaceAll(both, []byte("\n"), []byte("\r\n"))...), 1, ""},
-		"SEC 1":                {made("ec"), 0, ""},
-		"encrypted PKCS #8":    {made("pkcs8", "-topk8", "-passout", "pass:right"), 0, ""},
-		"encrypted otherwise":  {made("pkcs8", "-topk8", "-passout", "pass:wrong"), 0, "the password is wrong"},
-		"old encryption":       {made("ec", "-aes128", "-passout", "pass:right"), 0, "openssl pkcs8 -topk8"},
-		"PKCS #12":             {p12(pkcs12.Modern), 1, ""},
-		"old PKCS #12":         {p12(pkcs12.LegacyRC2), 1, ""},
-		"two keys":             {append(bytes.Clone(asPEM), asPEM...), 0, "contains 2 private keys"},
-		"certificate":          {both[len(asPEM):], 0, "there is no private key"},
-		"nothing":              {nil, 0, "there is no private key"},
-	} {
-		got, certs, err := privateKey(bytes.Clone(c.file), func() ([]byte, error) { return []byte("right"), nil })
-		switch {
-		case c.says != "":
-			if err == nil || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("%s: %v", name, err)
-			}
-		case err != nil:
-			t.Errorf("%s: %v", name, err)
-		case !got.Public().(interface{ Equal(crypto.PublicKey) bool }).Equal(key.Public()) || bytes.Count(certs, []byte("BEGIN")) != c.certs:
-			t.Errorf("%s: another key, or %d certificates", name, bytes.Count(certs, []byte("BEGIN")))
+		if !strings.Contains(out, says) {
+			t.Errorf("%s: want %q, got: %s", file, says, out)
 		}
 	}
-	if _, _, err := privateKey(p12(pkcs12.Modern), func() ([]byte, error) { return []byte("other"), nil }); err == nil || err.Error() != "the password is wrong" {
-		t.Errorf("PKCS #12 with a wrong password: %v", err)
+	shell(keyFiles, "")
+	programs := []string{"openssl", "pk12util", "certtool", "keytool"}
+	imports("wrong\n", "openssl.p12", "file-openssl", "the password is wrong")
+	for _, name := range programs {
+		imports("secret\n", name+".p12", "file-"+name, "Its certificate was imported, too.\n  Subject: CN="+name)
 	}
-	asked := errors.New("asked")
-	if _, _, err := privateKey(plain, func() ([]byte, error) { return nil, asked }); err != nil {
-		t.Errorf("a plain key: %v", err)
+	imports("secret\n", "openssl.p12", "file-openssl", "refused: this key is already in slot")
+	imports("", "mixed", "file-lonely", "do not belong to this key, and were not imported:\n  CN=later", "--no-certificate")
+	imports("", "two", "file-later", "--key 1   (EC P-256, CN=later)")
+	imports("", "later.key", "file-later", "The file contains no certificate for this key.", "--use", "other") // as if the second step had failed
+	imports("", "two", "file-later", "Its certificate was imported, too.", "--key", "1")
+
+	d.carry(t, 0, slot, 1)
+	for _, name := range programs {
+		want, err := os.ReadFile(filepath.Join(dir, name+".pem"))
+		if got := d.must(t, 1, "", "keys", "certificate", slot, "file-"+name, "--save", "pem"); err != nil || got != string(want) {
+			t.Errorf("%s: node2 has another certificate, %v", name, err)
+		}
+		request := d.must(t, 1, "", "keys", "request", slot, "file-"+name, "--use", "tls", "--host", "www.example.org")
+		signer := shell("cat >request; openssl req -in request -verify -noout 2>&1 | grep -q 'verify OK'; openssl req -in request -pubkey -noout", request)
+		if !bytes.Equal(signer, shell("openssl pkey -pubout -in "+name+".key", "")) {
+			t.Errorf("%s: another key signed on node2", name)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -93,6 +94,9 @@ func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport toke
 	if err == nil && arrived[0].Err != nil { // not a nil *hsm.Error
 		err = arrived[0].Err
 	}
+	if errors.Is(err, hsm.BadWrapped) { // the package key opened, so the key was wrapped for this token
+		return fmt.Errorf("the HSM did not accept this %s key; check that it supports this size or curve: %w", key.Kind(), err)
+	}
 	return err
 }
 
@@ -116,9 +120,6 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if err := i.free(ctx, token, slot, hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label, Usage: key.Usage}); err != nil {
-		return Created{}, err
-	}
 	made := Created{slot, i.h.Name(), key.Kind(), b.Label, hex.EncodeToString(key.ID), keyforms.Fingerprint(key)}
 	o, err := token.Objects(ctx, 0, false)
 	if err != nil {
@@ -128,6 +129,9 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 		if bytes.Equal(k.Public, b.Public) {
 			return Created{}, acts.Refuse("this key is already in slot %q, with the label %q", slot, hsm.Shown(k.Label))
 		}
+	}
+	if err := i.free(ctx, token, slot, hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label, Usage: key.Usage}); err != nil {
+		return Created{}, err
 	}
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what},
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), from a file, on node/%s", made.Type, b.names(key.ID), acts.Short(made.Fingerprint), i.h.Name())}
