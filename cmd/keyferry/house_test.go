@@ -108,7 +108,7 @@ var owners = map[string][]string{
 	"github.com/pelletier/go-toml": {"cmd/keyferry"},
 	"github.com/prometheus/":       {"webconf"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
-	"golang.org/x/crypto":          {"internal/keyfile", "node", "pubkey"},
+	"golang.org/x/crypto":          {"internal/certs", "internal/keyfile", "node", "pubkey"},
 	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster"},
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 func (a *app) keysImport() *cobra.Command {
 	var b issuing.BroughtKey
 	var choice string
+	var consent issuing.Consent
 	c := &cobra.Command{
 		Use:   "import SLOT FILE --label NAME",
 		Short: "Import a private key from a file",
@@ -45,11 +47,17 @@ its backups afterwards. If the file needs a password, it is read from the termin
 				return err
 			}
 			defer clear(key.Private)
+			if len(key.Own) > 0 {
+				kind := kindOfCertificate(key.Own[0])
+				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(cluster.KeyKinds(), b.Kind) && !consent.Confirm {
+					return fmt.Errorf("nothing was imported: the certificate in the file is for the use %q, and the certificate decides. Leave out --use %s", kind, b.Kind)
+				}
+			}
 			fingerprint, err := a.importKey(c.Context(), args[0], b, key)
 			if err != nil {
 				return err
 			}
-			return a.importCertificatesOf(c.Context(), keyPath(args[0], fingerprint), key)
+			return a.importCertificatesOf(c.Context(), keyPath(args[0], fingerprint), key, consent)
 		},
 	}
 	c.Flags().BoolVar(&b.Escrow, "escrow", false, "also keep the key in escrow")
@@ -59,6 +67,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 	c.Flags().StringVar(&b.ID, "id", "", "`ID` of the key (CKA_ID), hexadecimal; random by default")
 	c.Flags().BoolVar(&b.Decrypt, "decrypt", false, "also use it for decryption")
 	c.Flags().BoolVar(&b.Uncertified, "no-certificate", false, "the key needs no certificate")
+	confirmFlag(c, &consent)
 	return c
 }
 
@@ -74,9 +83,6 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 				fmt.Fprintln(a.out, "The key stays as it was first imported: --id, --decrypt and --escrow have no effect now.")
 			}
 			return s.Fingerprint, nil
-		}
-		if b.Kind == "" {
-			b.Kind = kindOfCertificate(key.Own[0])
 		}
 	}
 	to, err := get[map[string][]byte](ctx, a.client(), "/slots/"+segment(slot)+"/keys/receiver")
@@ -99,28 +105,31 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 
 // kindOfCertificate returns what the key of a certificate is for.
 func kindOfCertificate(c *certs.Certificate) string {
-	if c.IsCA() {
+	switch use, err := pubkey.UseOfCertificate(c.Raw); {
+	case err == nil && use.CA:
 		return cluster.UseCA
-	}
-	if use, err := pubkey.UseOfCertificate(c.Raw); err == nil && use.OCSP {
+	case err == nil && use.OCSP:
 		return cluster.UseOCSP
 	}
 	return cluster.UseOther
 }
 
 // importCertificatesOf stores the chain of a key, and says what became of each certificate in its file.
-func (a *app) importCertificatesOf(ctx context.Context, path string, key *keyfile.Key) error {
+func (a *app) importCertificatesOf(ctx context.Context, path string, key *keyfile.Key, consent issuing.Consent) error {
 	defer a.reportForeignCertificates(key)
 	if len(key.Own) == 0 {
 		fmt.Fprintln(a.out, "The file contains no certificate for this key.")
 		return nil
 	}
 	sent := slices.Concat(key.Own, key.Issuers)
-	var file []byte
+	q := struct {
+		File []byte `json:"file"`
+		issuing.Consent
+	}{Consent: consent}
 	for _, c := range sent {
-		file = append(file, c.PEM()...)
+		q.File = append(q.File, c.PEM()...)
 	}
-	s, err := post[issuing.Status](ctx, a.client(), path+"/certificate/import", map[string][]byte{"file": file})
+	s, err := post[issuing.Status](ctx, a.client(), path+"/certificate/import", q)
 	if err == nil && len(s.Chain) == 0 {
 		err = errors.New("the token does not show it")
 	}
@@ -130,6 +139,12 @@ func (a *app) importCertificatesOf(ctx context.Context, path string, key *keyfil
 	fmt.Fprintf(a.out, "Its certificate was imported, too.\n  Subject: %s, valid until %s\n", s.Chain[0].Subject, s.Chain[0].Until.Format("2006-01-02"))
 	for _, issuer := range s.Chain[1:] {
 		fmt.Fprintf(a.out, "  Issuer: %s\n", issuer.Subject)
+	}
+	if s.Chain[0].Expired {
+		fmt.Fprintln(a.out, `The certificate has expired: renew it with "keyferry keys certify --replace" or "keyferry keys request".`)
+	}
+	if s.Problem != "" {
+		fmt.Fprintf(a.out, "Check the chain: %s\n", s.Problem)
 	}
 	if s.Missing != "" {
 		fmt.Fprintf(a.out, "The certificate of the issuer %s is missing: add it with \"keyferry keys import-certificate\".\n", s.Missing)

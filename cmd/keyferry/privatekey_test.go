@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,16 +34,13 @@ func importedKeys(t *testing.T, d *testDemo) {
 		hsmtest.Tool(t, tool)
 	}
 	dir, slot := t.TempDir(), d.Slots[0].Label
-	shell := func(script, in string) []byte {
+	shell := func(script, in string) {
 		t.Helper()
-		var errs bytes.Buffer
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
-		cmd.Dir, cmd.Stdin, cmd.Stderr = dir, strings.NewReader(in), &errs
-		out, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", script, err, &errs)
+		cmd.Dir, cmd.Stdin = dir, strings.NewReader(in)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", script, err, out)
 		}
-		return out
 	}
 	imports := func(in, file, label, says string, more ...string) {
 		t.Helper()
@@ -56,17 +52,19 @@ func importedKeys(t *testing.T, d *testDemo) {
 			t.Errorf("%s: want %q, got: %s", file, says, out)
 		}
 	}
-	shell(keyFiles, "")
+	shell("cat >code"+keyFiles, d.Slots[0].PIN)
 	programs := []string{"openssl", "pk12util", "certtool", "keytool"}
 	imports("wrong\n", "openssl.p12", "file-openssl", "the password is wrong")
+	imports("secret\n", "openssl.p12", "file-openssl", `nothing was imported: the certificate in the file is for the use "ca"`, "--use", "other")
 	for _, name := range programs {
 		imports("secret\n", name+".p12", "file-"+name, "Its certificate was imported, too.\n  Subject: CN="+name)
 	}
 	imports("secret\n", "openssl.p12", "file-openssl", "refused: this key is already in slot")
 	imports("", "mixed", "file-lonely", "do not belong to this key, and were not imported:\n  CN=later", "--no-certificate")
 	imports("", "two", "file-later", "--key 1   (EC P-256, CN=later)")
-	imports("", "later.key", "file-later", "The file contains no certificate for this key.", "--use", "other") // as if the second step had failed
-	imports("", "two", "file-later", "Its certificate was imported, too.", "--key", "1")
+	imports("", "later.key", "file-later", "The file contains no certificate for this key.", "--use", "ca")
+	imports("", "two", "file-later", "the key was imported, but not its certificate: nothing was changed, because this needs confirmation", "--key", "1")
+	imports("", "two", "file-later", "Its certificate was imported, too.", "--key", "1", "--confirm")
 
 	d.carry(t, 0, slot, 1)
 	for _, name := range programs {
@@ -74,10 +72,12 @@ func importedKeys(t *testing.T, d *testDemo) {
 		if got := d.must(t, 1, "", "keys", "certificate", slot, "file-"+name, "--save", "pem"); err != nil || got != string(want) {
 			t.Errorf("%s: node2 has another certificate, %v", name, err)
 		}
-		request := d.must(t, 1, "", "keys", "request", slot, "file-"+name, "--use", "tls", "--host", "www.example.org")
-		signer := shell("cat >request; openssl req -in request -verify -noout 2>&1 | grep -q 'verify OK'; openssl req -in request -pubkey -noout", request)
-		if !bytes.Equal(signer, shell("openssl pkey -pubout -in "+name+".key", "")) {
-			t.Errorf("%s: another key signed on node2", name)
+		sign := foreign{d, 1}.command(t, "openssl", "dgst", "-engine", "pkcs11", "-keyform", "engine", "-out", "signature",
+			"-sign", "pkcs11:token="+slot+";object=file-"+name+";type=private?pin-source=file:code", "two")
+		sign.Dir, sign.Env = dir, append(sign.Env, "PKCS11_MODULE_PATH="+d.Nodes[1].Module)
+		if out, err := sign.CombinedOutput(); err != nil {
+			t.Fatalf("%s does not sign on node2: %v\n%s", name, err, out)
 		}
+		shell("openssl dgst -prverify "+name+".key -signature signature two", "")
 	}
 }
