@@ -61,6 +61,7 @@ func TestLastBackupOfAKey(t *testing.T) {
 		if err := m.Slots.Deactivate(t.Context(), console, "ca"); err != nil {
 			t.Fatal(err)
 		}
+		nodetest.Eventually(t, "the slot is reported closed", func() bool { return m.State().Slots["ca"].Seats["node1"].State != cluster.Active })
 	}
 	deactivate()
 	code := recoveryCode(t, m)

@@ -54,7 +54,7 @@ func TestBackupOffers(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := newCluster(t, 1, func(c *node.Config) {
-		c.Backups, c.BackupQuiet = []backups.Target{{Name: "nas", Directory: nas}}, 1000*time.Hour
+		c.Backups = []backups.Target{{Name: "nas", Directory: nas}}
 	})[0]
 	a.administrator(t)
 	alice, uma := a.loggedIn(t), a.colleague(t, "uma", cluster.RoleGrant{Role: cluster.CryptoUser})

@@ -221,8 +221,12 @@ func (h *backupHistory) coverage() []backedup.Key {
 }
 
 func (h *backupHistory) loseAndRestore() {
-	newest, keys, sameHSM := h.view().Nodes[0].Runs[0].File, h.coverage(), h.rand.IntN(2) == 0
+	keys, sameHSM := h.coverage(), h.rand.IntN(2) == 0
 	h.daemon.kill()
+	stored, err := filepath.Glob(filepath.Join(h.nas, "*.tar")) // a file counts a moment before the view names it as the last
+	if err != nil || len(stored) == 0 {
+		h.t.Fatalf("no backup is stored (error: %v)", err)
+	}
 	h.t.Logf("lost; the HSM survives: %t", sameHSM)
 	if err := os.RemoveAll(filepath.Join(h.dir, "data")); err != nil {
 		h.t.Fatal(err)
@@ -232,7 +236,7 @@ func (h *backupHistory) loseAndRestore() {
 		h.loneNode = configured(h.t, dir, "node1", hsmtest.SoftHSM(h.t, filepath.Join(dir, "softhsm")), func(*config, int) {})
 	}
 	h.start()
-	h.must(h.code+h.people[0].own()+"\n"+h.people[1].own()+"\n", "backup", "restore", filepath.Join(h.nas, newest), "--as", "anna", "--as", "bert", "--yes")
+	h.must(h.code+h.people[0].own()+"\n"+h.people[1].own()+"\n", "backup", "restore", slices.Max(stored), "--as", "anna", "--as", "bert", "--yes")
 	if sameHSM {
 		h.waitActive("auto")
 		h.must(historyPIN, "slots", "activate", "ca")

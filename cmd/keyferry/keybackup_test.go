@@ -92,7 +92,8 @@ func TestOperatorRestoresKey(t *testing.T) {
 	}
 
 	result := filepath.Join(dir, "drill.jws")
-	if out := n.must(code+"\n", "backup", "drill", "--result", result); !strings.Contains(out, "ca-2026") || !strings.Contains(out, "verified") {
+	// By name: the newest backup may already be an automatic one of the empty token.
+	if out := n.must(code+"\n", "backup", "drill", filepath.Base(file), "--from", "nas", "--result", result); !strings.Contains(out, "ca-2026") || !strings.Contains(out, "verified") {
 		t.Errorf("the drill:\n%s", out)
 	}
 	if b, err := os.ReadFile(result); err != nil || bytes.Count(b, []byte(".")) != 2 {

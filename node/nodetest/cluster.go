@@ -18,6 +18,9 @@ const (
 	Silence   = time.Second
 )
 
+// NoBackupFollows is a node.Config.BackupQuiet that no test outlasts, even if it opens a slot, which shortens the wait 50 times.
+const NoBackupFollows = 1000 * time.Hour
+
 // A Replica is a node with its copy of the replicated state.
 type Replica interface {
 	Name() string
