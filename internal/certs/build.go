@@ -1,0 +1,182 @@
+package certs
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"math/big"
+	"time"
+
+	"github.com/keyferry/keyferry/pubkey"
+	"golang.org/x/crypto/cryptobyte/asn1"
+)
+
+// Extensions that hold for one signed certificate only.
+const (
+	timestamps   OID = "1.3.6.1.4.1.11129.2.4.2"
+	poison       OID = "1.3.6.1.4.1.11129.2.4.3"
+	altAlgorithm OID = "2.5.29.73"
+	altSignature OID = "2.5.29.74"
+)
+
+// Successor returns an unsigned copy of the certificate, without the extensions that only its own signed bytes satisfy.
+func (c *Certificate) Successor() *Certificate {
+	next := *c
+	next.Raw, next.TBS, next.Signature = nil, nil, nil
+	next.Extensions = c.Extensions.Without(timestamps, poison, altAlgorithm, altSignature)
+	return &next
+}
+
+// namesItself reports whether the authority key identifier has the certificate's own serial number.
+func (c *Certificate) namesItself() bool {
+	a := c.Extensions.Authority()
+	return a.Serial != nil && c.Serial != nil && a.Serial.Cmp(c.Serial) == 0 && c.SelfIssued()
+}
+
+// Content returns the SHA-256 of all that would be signed, except the serial number and the validity.
+func (c *Certificate) Content() [sha256.Size]byte {
+	plain := *c
+	plain.Serial, plain.NotBefore, plain.NotAfter = new(big.Int), time.Time{}, time.Time{}
+	if a := c.Extensions.Authority(); c.namesItself() {
+		a.Serial = plain.Serial
+		plain.Extensions = c.Extensions.With(a.Extension())
+	}
+	return sha256.Sum256(plain.tbs())
+}
+
+func (c *Certificate) tbs() []byte {
+	var version, extensions []byte
+	n := c.Version
+	if len(c.Extensions) > 0 {
+		n, extensions = 3, encode(tagged(3), c.Extensions.der())
+	}
+	if n > 1 {
+		version = encode(tagged(0), encodeInteger(big.NewInt(int64(n-1))))
+	}
+	validity := encode(asn1.SEQUENCE, encodeTime(c.NotBefore), encodeTime(c.NotAfter))
+	return encode(asn1.SEQUENCE, version, encodeInteger(c.Serial), c.Algorithm, c.Issuer, validity, c.Subject, c.PublicKey, c.UniqueIDs, extensions)
+}
+
+// encodeTime follows RFC 5280, section 4.1.2.5.
+func encodeTime(t time.Time) []byte {
+	if t = t.UTC(); t.Year() >= 1950 && t.Year() < 2050 {
+		return encode(asn1.UTCTime, []byte(t.Format("060102150405Z")))
+	}
+	return encode(asn1.GeneralizedTime, []byte(t.Format("20060102150405Z")))
+}
+
+// Sign returns the signed certificate. issuerKey is the signer's SubjectPublicKeyInfo as its certificate has it.
+func (c *Certificate) Sign(signer crypto.Signer, issuerKey []byte) (*Certificate, error) {
+	der, err := sign(c.tbs(), c.Algorithm, signer, issuerKey)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(der)
+}
+
+// sign signs a certificate or request, and verifies the signature: a faulty one could reveal an RSA key.
+func sign(content, algorithm []byte, signer crypto.Signer, publicKey []byte) ([]byte, error) {
+	for _, s := range signings {
+		if !bytes.Equal(s.algorithm, algorithm) {
+			continue
+		}
+		input := content
+		if hash := s.opts.HashFunc(); hash != 0 {
+			h := hash.New()
+			h.Write(content)
+			input = h.Sum(nil)
+		}
+		signature, err := signer.Sign(rand.Reader, input, s.opts)
+		if err != nil {
+			return nil, err
+		}
+		if err := Verify(algorithm, publicKey, content, signature); err != nil {
+			return nil, fmt.Errorf("the new signature does not verify: %w", err)
+		}
+		return encode(asn1.SEQUENCE, content, algorithm, encode(asn1.BIT_STRING, []byte{0}, signature)), nil
+	}
+	return nil, fmt.Errorf("signing with %s is not supported", AlgorithmName(algorithm))
+}
+
+// A signing is a way to sign.
+type signing struct {
+	keyType   string
+	algorithm []byte
+	opts      crypto.SignerOpts
+}
+
+var (
+	derNull = encode(asn1.NULL)
+
+	signings = []signing{
+		{pubkey.RSA, algorithmID("1.2.840.113549.1.1.11", derNull), crypto.SHA256},
+		{pubkey.RSA, algorithmID("1.2.840.113549.1.1.12", derNull), crypto.SHA384},
+		{pubkey.RSA, algorithmID("1.2.840.113549.1.1.13", derNull), crypto.SHA512},
+		pssSigning(crypto.SHA256), pssSigning(crypto.SHA384), pssSigning(crypto.SHA512),
+		{pubkey.EC, algorithmID("1.2.840.10045.4.3.2"), crypto.SHA256},
+		{pubkey.EC, algorithmID("1.2.840.10045.4.3.3"), crypto.SHA384},
+		{pubkey.EC, algorithmID("1.2.840.10045.4.3.4"), crypto.SHA512},
+		{pubkey.Ed25519, algorithmID(keyEd25519), crypto.Hash(0)},
+	}
+)
+
+func algorithmID(id OID, parameters ...[]byte) []byte {
+	return encode(asn1.SEQUENCE, append([][]byte{id.der()}, parameters...)...)
+}
+
+// pssSigning is RSA-PSS with a salt as long as the digest, which all programs accept.
+func pssSigning(hash crypto.Hash) signing {
+	h := algorithmID(hashIDs[hash], derNull)
+	parameters := encode(asn1.SEQUENCE, encode(tagged(0), h), encode(tagged(1), algorithmID(mgf1, h)), encode(tagged(2), encodeInteger(big.NewInt(int64(hash.Size())))))
+	return signing{pubkey.RSA, algorithmID(keyPSS, parameters), &rsa.PSSOptions{Hash: hash, SaltLength: rsa.PSSSaltLengthEqualsHash}}
+}
+
+// ChooseAlgorithm returns the algorithm with which a key signs: like an earlier one if that is still secure, and otherwise
+// the usual one for the key.
+func ChooseAlgorithm(publicKey, earlier []byte) ([]byte, error) {
+	key, err := pubkey.OfInfo(publicKey)
+	if err != nil {
+		return nil, err
+	}
+	own, _ := first(publicKey)
+	if kind, limits := splitAlgorithm(own); kind == keyPSS && (len(limits) > 0 || firstOID(earlier) != keyPSS) { // such a key allows nothing else
+		earlier = own
+	}
+	hash := crypto.SHA256
+	if key.Type == pubkey.EC {
+		hash = pubkey.Hash(key.Curve)
+	}
+	if key.Type == pubkey.RSA && firstOID(earlier) == keyPSS {
+		if s, _ := schemeOf(earlier); s.hash == crypto.SHA384 || s.hash == crypto.SHA512 {
+			hash = s.hash
+		}
+		return pssSigning(hash).algorithm, nil
+	}
+	var usual []byte
+	for _, s := range signings {
+		switch {
+		case s.keyType != key.Type:
+		case firstOID(s.algorithm) == firstOID(earlier):
+			return s.algorithm, nil
+		case usual == nil && (s.opts == hash || key.Type == pubkey.Ed25519):
+			usual = s.algorithm
+		}
+	}
+	if usual == nil {
+		return nil, errors.New(key.Type + " keys do not sign")
+	}
+	return usual, nil
+}
+
+// KeyIDOf computes a key identifier by the first method of RFC 7093.
+func KeyIDOf(publicKey []byte) []byte {
+	_, rest := first(publicKey)
+	bits := contents(rest)
+	bits.Skip(1)
+	sum := sha256.Sum256(bits)
+	return sum[:20]
+}
