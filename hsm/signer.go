@@ -13,12 +13,17 @@ import (
 	"fmt"
 	"io"
 	"math/big"
+
+	"github.com/keyferry/keyferry/pubkey"
 )
 
 // Signer returns key as a crypto.Signer. Signing takes no context in Go's interfaces; each call is
 // held to the module's own deadline.
 func (t *Token) Signer(key Key) (crypto.Signer, error) {
 	public, err := key.PublicKey()
+	if err != nil && key.Type == pubkey.EC && len(key.Public) > 0 { // on a curve that crypto/x509 does not know
+		public, err = pubkey.Parse(key.Public)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +42,7 @@ func (s *signer) Public() crypto.PublicKey { return s.public }
 func (s *signer) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
 	mechanism, data := ECDSA, digest
 	switch s.public.(type) {
-	case *ecdsa.PublicKey:
+	case *ecdsa.PublicKey, *pubkey.Key:
 	case ed25519.PublicKey:
 		mechanism = EdDSA
 	case *rsa.PublicKey:

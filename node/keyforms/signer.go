@@ -7,23 +7,43 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/pubkey"
 )
 
-// Signer returns a key for signing certificates and digests. It refuses keys that cannot sign, and those whose signatures Go cannot verify.
+const signInstead = "use another key, or a program that uses the token directly"
+
+// Signer returns a key for signing digests. It refuses keys that cannot sign, and those whose signatures Go cannot verify.
 func Signer(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
-	const instead = "use another key, or a program that uses the token directly"
-	switch {
-	case key.AlwaysAuth:
-		return nil, acts.Refuse("the key %s asks for its code before each signature: %s", key.Name(), instead)
-	case key.Usage&hsm.UseSign == 0:
-		return nil, acts.Refuse("the key %s is not for signatures, because its attribute CKA_SIGN is not set: use another key", key.Name())
+	if err := maySign(key); err != nil {
+		return nil, err
 	}
 	public, err := key.PublicKey()
 	if err != nil && len(key.Public) > 0 {
-		return nil, acts.Refuse("Keyferry does not sign with keys of the type %s: %s", key.Kind(), instead)
+		return nil, acts.Refuse("Keyferry does not sign with keys of the type %s: %s", key.Kind(), signInstead)
 	}
 	if k, ok := public.(*rsa.PublicKey); ok && k.E > math.MaxInt32 {
-		return nil, acts.Refuse("Keyferry does not sign with RSA keys whose public exponent has more than 31 bits: %s", instead)
+		return nil, acts.Refuse("Keyferry does not sign with RSA keys whose public exponent has more than 31 bits: %s", signInstead)
 	}
 	return token.Signer(key)
+}
+
+// CertificateSigner is Signer for certificates, which Keyferry also verifies on the other curves of package pubkey.
+func CertificateSigner(token *hsm.Token, key hsm.Key) (crypto.Signer, error) {
+	if key.Type != pubkey.EC || pubkey.Params(key.Curve) == nil {
+		return Signer(token, key)
+	}
+	if err := maySign(key); err != nil {
+		return nil, err
+	}
+	return token.Signer(key)
+}
+
+func maySign(key hsm.Key) error {
+	switch {
+	case key.AlwaysAuth:
+		return acts.Refuse("the key %s asks for its code before each signature: %s", key.Name(), signInstead)
+	case key.Usage&hsm.UseSign == 0:
+		return acts.Refuse("the key %s is not for signatures, because its attribute CKA_SIGN is not set: use another key", key.Name())
+	}
+	return nil
 }
