@@ -106,6 +106,8 @@ type BeginAct struct {
 
 	Whole string `json:"whole,omitempty" since:"3"` // the whole detail, where Detail has only its beginning, for those who approve the act
 
+	Unabridged bool `json:"unabridged,omitempty" since:"4"` // the audit trail gets Whole, up to maxUnabridged bytes
+
 	Mode  string       `json:"mode,omitempty" since:"3"` // of a token that is new to a slot: who will have its code
 	Keys  List[ActKey] `json:"keys,omitzero" since:"3"`  // that it is about, where others have to approve it
 	Nodes List[string] `json:"nodes,omitzero" since:"3"` // that get them
@@ -115,6 +117,9 @@ type BeginAct struct {
 	Signer string       `json:"signer,omitempty" since:"3"` // label of the slot with whose CA key it signs, where that is not the key itself
 	Escrow string       `json:"escrow,omitempty" since:"3"` // fingerprint of the master escrow key for which it wraps a key
 }
+
+// maxUnabridged keeps an entry, whose detail is twice in a syslog message, within the 8 KiB that servers accept by default.
+const maxUnabridged = 3500
 
 // An ActKey names a key to those who approve an act on it.
 type ActKey struct {
@@ -225,7 +230,11 @@ func (c *BeginAct) begin(s *State, m Meta, alert string) error {
 		return refuse("actions-full", len(s.Acts))
 	}
 	s.Acts = with(s.Acts, c.ID, Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time})
-	s.record(m, Entry{Act: c.Act, Object: c.Object, Result: Started, Detail: c.Detail, ActID: c.ID, Alert: alert})
+	detail := c.Detail
+	if c.Unabridged && c.Whole != "" {
+		detail = clipTo(c.Whole, maxUnabridged)
+	}
+	s.record(m, Entry{Act: c.Act, Object: c.Object, Result: Started, Detail: detail, ActID: c.ID, Alert: alert})
 	return nil
 }
 

@@ -39,6 +39,9 @@ type Act struct {
 	Key    cluster.ActKey // that gets a certificate, or goes into escrow
 	Signer string         // slot with whose CA key it signs, where that is not the key itself
 	Escrow string         // fingerprint of the master escrow key for which it wraps a key
+
+	Unabridged bool   // the audit log gets more of Detail than one line
+	Outcome    string // what the record of its success says; unlike Detail, approvals do not cover it
 }
 
 // slot is the label of the slot that the act is about, "" where it is not about one.
@@ -77,6 +80,7 @@ func (a Act) Begin(id string) *cluster.BeginAct {
 	}
 	if begin.Detail != a.Detail {
 		begin.Digest, begin.Whole = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail))), cleaned(a.Detail, mostWhole)
+		begin.Unabridged = a.Unabridged
 	}
 	return begin
 }
@@ -86,11 +90,15 @@ const mostWhole = 30_000
 
 // Do runs f between the two records of an act. Without the first there is no act.
 func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
-	return a.DoAs(ctx, act.Actor, act.Begin(""), f)
+	return a.run(ctx, act.Actor, act.Begin(""), act.Outcome, f)
 }
 
 // DoAs is do for an act that says more of itself than a line. What a member's program does not know of that is left out.
 func (a *Recorder) DoAs(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, f func() error) error {
+	return a.run(ctx, actor, begin, "", f)
+}
+
+func (a *Recorder) run(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, outcome string, f func() error) error {
 	if err := a.h.Member(); err != nil {
 		return err
 	}
@@ -104,11 +112,11 @@ func (a *Recorder) DoAs(ctx context.Context, actor cluster.Actor, begin *cluster
 		if !errors.Is(err, cluster.NeedsApproval) { // which says so
 			err = fmt.Errorf("nothing was done: %w", err)
 		}
-		a.ended(id, err) // it may stand in the trail all the same
+		a.ended(id, "", err) // it may stand in the trail all the same
 		return err
 	}
 	err := f()
-	a.end(id, actor, err)
+	a.end(id, actor, outcome, err)
 	return err
 }
 
@@ -122,8 +130,8 @@ func (a *Recorder) begin() (id string) {
 }
 
 // ended takes note of how an act ended, for as long as the cluster may not know.
-func (a *Recorder) ended(id string, err error) *cluster.EndAct {
-	end := &cluster.EndAct{ID: id, Result: resultOf(err)}
+func (a *Recorder) ended(id, outcome string, err error) *cluster.EndAct {
+	end := &cluster.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome)}
 	if err != nil {
 		end.Detail = Line(err.Error())
 	}
@@ -134,8 +142,8 @@ func (a *Recorder) ended(id string, err error) *cluster.EndAct {
 }
 
 // end records how an act ended. A record that cannot be made now waits in the outbox.
-func (a *Recorder) end(id string, actor cluster.Actor, err error) {
-	w := waiting{End: a.ended(id, err), Actor: actor}
+func (a *Recorder) end(id string, actor cluster.Actor, outcome string, err error) {
+	w := waiting{End: a.ended(id, outcome, err), Actor: actor}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, cluster.NotFound) {
@@ -178,11 +186,11 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 		Detail: Line("begun at " + began + " without a quorum; " + act.Detail)}
 	if err := a.keep(waiting{Begin: begin, Actor: act.Actor}); err != nil {
 		err = fmt.Errorf("nothing was done, because it could not be recorded: %w", err)
-		a.ended(id, err)
+		a.ended(id, "", err)
 		return err
 	}
 	err := f()
-	a.keep(waiting{End: a.ended(id, err), Actor: act.Actor})
+	a.keep(waiting{End: a.ended(id, act.Outcome, err), Actor: act.Actor})
 	return err
 }
 
