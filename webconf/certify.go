@@ -6,26 +6,25 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // The page on which a key gets its certificate.
 
 type certifyView struct {
 	issuing.Status
-	CAs     []issuing.CA // that can sign it
-	Uses    []issuing.Use
-	Certify *form  // the form for a new certificate
-	Request string // PEM, where one was just created
-	Signed  string // PEM: what the key has just certified
+	CAs       []issuing.CA // that can sign it
+	Uses      []issuing.Use
+	Certify   *form // the form for a new certificate
+	Requested bool  // the pending request was just created
 }
 
 // Who signs a certificate, besides the CA keys of the node.
@@ -36,18 +35,22 @@ const (
 
 func certifyPage(c *call) error { return showCertify(c, nil) }
 
-func showCertify(c *call, f *form) error { return c.showCertificate(f, "") }
+func showCertify(c *call, f *form) error { return c.showCertificate(f, false) }
 
-func (c *call) showCertificate(f *form, request string) error {
+func (c *call) showCertificate(f *form, requested bool) error {
 	slot, fp := c.theKey()
 	st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
 	if err != nil {
 		return err
 	}
-	signs := slices.DeleteFunc(openSlots(c.look()), func(label string) bool { // what would be refused is not offered
+	return c.show(newCertifyPage(st, c.usableCAs(), f, requested))
+}
+
+// usableCAs are the CA keys with which the person may sign on this node.
+func (c *call) usableCAs() []issuing.CA {
+	return c.m.Issuing.CAs(slices.DeleteFunc(openSlots(c.look()), func(label string) bool {
 		return !c.may(cluster.MayManageKeys, label) || c.m.State().Slots[label].Refuses(c.actor, cluster.UsesOfKey(cluster.UseCA)...) != nil
-	})
-	return c.show(newCertifyPage(st, c.m.Issuing.CAs(signs...), f, request))
+	})...)
 }
 
 // openSlots are the slots of this node that are open.
@@ -61,87 +64,103 @@ func openSlots(v *situation.Situation) []string {
 	return labels
 }
 
-func newCertifyPage(st issuing.Status, cas []issuing.CA, f *form, request string) page {
-	v := certifyView{Status: st, Uses: issuing.Uses, Certify: f.Of("certify"), Request: request}
+func newCertifyPage(st issuing.Status, cas []issuing.CA, f *form, requested bool) page {
+	v := certifyView{Status: st, Uses: issuing.Uses, Requested: requested}
 	v.CAs = slices.DeleteFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.Fingerprint })
-	if v.Certify == nil {
-		v.Certify = proposed(st, v.CAs)
+	v.Certify = proposed(st, v.CAs)
+	if sent := f.Of("certify"); sent != nil {
+		v.Certify = sent.filledFrom(v.Certify)
 	}
-	name := cmp.Or(st.Label, "key "+st.Fingerprint[:min(len(st.Fingerprint), 12)])
-	return page{Name: "certify", Title: "Certificate of " + name, Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}, {"Key " + name, paths.Key(st.Slot, st.Fingerprint)}}, Form: f, Data: v}
+	return page{Name: "certify", Title: "Certificate of " + keyTitle(st), Nav: "/coverage", Crumbs: certificateCrumbs(st)[:2], Form: f, Data: v}
+}
+
+func keyTitle(st issuing.Status) string {
+	return cmp.Or(st.Label, "key "+st.Fingerprint[:min(len(st.Fingerprint), 12)])
 }
 
 // proposed is the form as it is before anybody changes it: a renewal where there is a certificate.
 func proposed(st issuing.Status, cas []issuing.CA) *form {
-	w := st.Next
-	f := newForm("certify", map[string]string{"use": w.Use, "common_name": w.Name, "organization": w.Organization, "organizational_unit": w.Unit, "locality": w.Locality, "state": w.State, "country": w.Country,
-		"alternative_names": strings.Join(w.Hosts, ", "), "signer": bySelf})
-	if w.Days > 0 {
-		f.Values.Set("days", strconv.Itoa(w.Days))
-	}
+	f := wantedForm("certify", st.Next)
+	f.Values.Set("signer", bySelf)
 	if len(st.Chain) > 0 {
 		f.Values.Set("replaces", st.Chain[0].SHA256)
-		if !st.SelfSigned {
-			f.Values.Set("signer", byOthers)
-		}
 	}
-	for _, ca := range cas {
-		if ca.Fingerprint == st.IssuerKey {
-			f.Values.Set("signer", ca.Fingerprint)
-		}
+	if len(st.Chain) > 0 && !st.SelfSigned || len(st.Chain) == 0 && st.Request != nil {
+		f.Values.Set("signer", byOthers)
+	}
+	if slices.ContainsFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.IssuerKey }) {
+		f.Values.Set("signer", st.IssuerKey)
 	}
 	return f
 }
 
-// wantedOf is what the form asks for.
-func wantedOf(f *form) issuing.Wanted {
-	w := issuing.Wanted{Use: f.text("use"), Name: f.text("common_name"), Organization: f.text("organization"), Unit: f.text("organizational_unit"), Locality: f.text("locality"), State: f.text("state"), Country: f.text("country"),
-		Hosts: strings.FieldsFunc(f.text("alternative_names"), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })}
-	if days := f.text("days"); days != "" {
-		var err error
-		if w.Days, err = strconv.Atoi(days); err != nil || w.Days == 0 {
-			w.Days = -1 // which is refused
+// orderOf returns what the form asks for, and says in the form if its signer is unknown.
+func (c *call) orderOf(f *form) issuing.Order {
+	o := issuing.Order{Wanted: wantedOf(f), Replaces: f.text("replaces"), Serial: f.text("serial"), Planned: f.text("planned"), SelfSigned: f.text("signer") == bySelf}
+	for _, ca := range slices.Concat(c.m.Issuing.CAs(openSlots(c.look())...), c.usableCAs()) { // the last one counts; others are refused with a reason
+		if ca.Fingerprint == f.text("signer") {
+			o.IssuerSlot, o.IssuerKey = ca.Slot, ca.Fingerprint
 		}
 	}
-	return w
+	if o.IssuerKey == "" && !o.SelfSigned {
+		f.fail("signer", "This CA key is no longer available on this node. Choose who signs the certificate.")
+	}
+	return o
 }
 
-func certifyKey(c *call) error {
+// withOrder answers the form of the page. It creates a request itself, and passes an order for a certificate to act.
+func (c *call) withOrder(act func(f *form, slot, fingerprint string, o issuing.Order) error) error {
 	f := c.readForm("certify")
 	slot, fp := c.theKey()
-	w := wantedOf(f)
 	var err error
-	if f.text("signer") == byOthers {
-		var der []byte
-		if der, err = c.m.Issuing.Request(c.Request().Context(), c.actor, slot, fp, w); err == nil {
-			return c.showCertificate(f, requestPEM(der))
+	if f.Values.Has("change") {
+		return showCertify(c, f)
+	} else if f.text("signer") == byOthers {
+		if _, err = c.m.Issuing.Request(c.Request().Context(), c.actor, slot, fp, wantedOf(f)); err == nil {
+			return c.showCertificate(nil, true)
 		}
-	} else {
-		o := issuing.Order{Wanted: w, Replaces: f.text("replaces")}
-		for _, ca := range c.m.Issuing.CAs(openSlots(c.look())...) {
-			if ca.Fingerprint == f.text("signer") {
-				o.IssuerSlot, o.IssuerKey = ca.Slot, ca.Fingerprint
-			}
-		}
-		if o.IssuerKey == "" && f.text("signer") != bySelf {
-			f.fail("signer", "This CA key is no longer available on this node. Choose who signs the certificate.")
-			return showCertify(c, f)
-		}
-		err = c.m.Issuing.Issue(c.Request().Context(), c.actor, slot, fp, o)
+	} else if o := c.orderOf(f); !f.ok() {
+		return showCertify(c, f)
+	} else if err = act(f, slot, fp, o); err == nil {
+		return nil
 	}
 	if errors.Is(err, cluster.Changed) { // the page now shows what there is
 		f = newForm("changed", nil)
-		f.status = http.StatusConflict
-		f.fail("", "%s", words.Sentence(judge(err).message))
+		f.outdated(err)
 		return showCertify(c, f)
 	}
-	if err != nil {
-		return c.again(f, issuing.Field(err), err, showCertify)
-	}
-	return c.done(paths.Certificate(slot, fp), "The certificate was created. It is stored with the key.")
+	return c.again(f, issuing.Field(err), err, showCertify)
 }
 
-// downloadRequest sends the request that the page shows as a file. It is signed again, since nobody has kept it.
+func previewCertificate(c *call) error {
+	return c.withOrder(func(f *form, slot, fp string, o issuing.Order) error {
+		plan, err := c.m.Issuing.Preview(c.Request().Context(), c.actor, slot, fp, o)
+		if err != nil {
+			return err
+		}
+		st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
+		if err != nil {
+			return err
+		}
+		return c.show(newPreviewPage(st, plan, f, paths.Certificate(slot, fp)))
+	})
+}
+
+func certifyKey(c *call) error {
+	return c.withOrder(func(_ *form, slot, fp string, o issuing.Order) error {
+		plan, err := c.m.Issuing.Certify(c.Request().Context(), c.actor, slot, fp, o)
+		if err != nil {
+			return err
+		}
+		said := []string{"The certificate was created. It is stored with the key."}
+		if o.Planned == "" { // nobody has seen them in a preview
+			said = slices.Concat(said, plan.Warnings, plan.Notes)
+		}
+		return c.done(paths.Certificate(slot, fp), acts.Line(strings.Join(said, " "))) // which fits into a cookie
+	})
+}
+
+// downloadRequest creates a request and sends it as a file.
 func downloadRequest(c *call) error {
 	w := wantedOf(c.readForm("certify"))
 	slot, fp := c.theKey()
@@ -150,11 +169,7 @@ func downloadRequest(c *call) error {
 		return err
 	}
 	c.attach(fileName(w.Name) + ".csr")
-	return c.Blob(http.StatusOK, "application/x-pem-file", []byte(requestPEM(der)))
-}
-
-func requestPEM(der []byte) string {
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}))
+	return c.Blob(http.StatusOK, "application/x-pem-file", []byte(certs.RequestPEM(der)))
 }
 
 // certificateFile sends the certificate of a key, or its whole chain.
@@ -188,78 +203,4 @@ func fileName(label string) string {
 		return '-'
 	}, label)
 	return cmp.Or(strings.Trim(name, "-"), "key")
-}
-
-// signRequest certifies the request of another machine with a CA key, and shows the result.
-func signRequest(c *call) error {
-	f := c.readForm("sign")
-	slot, fp := c.theKey()
-	days := 0
-	if text := f.text("days"); text != "" {
-		var err error
-		if days, err = strconv.Atoi(text); err != nil || days == 0 {
-			days = -1 // which is refused
-		}
-	}
-	chain, err := c.m.Issuing.Sign(c.Request().Context(), c.actor, slot, fp, []byte(f.text("request")), days)
-	if err != nil {
-		return c.again(f, map[bool]string{true: "days", false: "request"}[issuing.Field(err) == "days"], err, showCertify)
-	}
-	st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
-	if err != nil {
-		return err
-	}
-	return c.show(newCertifyPage(st, nil, nil, "").signed(chain))
-}
-
-// signed is the page of a CA key with what it has just certified.
-func (p page) signed(chain string) page {
-	v := p.Data.(certifyView)
-	v.Signed = chain
-	p.Data = v
-	return p
-}
-
-func apiSignRequest(c *call, q struct {
-	Request []byte `json:"request"` // PKCS #10, PEM or DER
-	Days    int    `json:"days"`
-}) (map[string]string, error) {
-	slot, fp, err := c.findKey()
-	if err != nil {
-		return nil, err
-	}
-	chain, err := c.m.Issuing.Sign(c.Request().Context(), c.actor, slot, fp, q.Request, q.Days)
-	return map[string]string{"chain": chain}, err
-}
-
-func apiCertificate(c *call) (issuing.Status, error) {
-	slot, fp, err := c.findKey()
-	if err != nil {
-		return issuing.Status{}, err
-	}
-	return c.m.Issuing.Status(c.Request().Context(), slot, fp)
-}
-
-func apiCertify(c *call, o issuing.Order) (issuing.Status, error) {
-	slot, fp, err := c.findKey()
-	if err == nil && o.IssuerKey != "" {
-		o.IssuerSlot = cmp.Or(o.IssuerSlot, slot)
-		o.IssuerKey, err = c.m.Keys.Find(o.IssuerSlot, o.IssuerKey)
-	}
-	if err == nil {
-		err = c.m.Issuing.Issue(c.Request().Context(), c.actor, slot, fp, o)
-	}
-	if err != nil {
-		return issuing.Status{}, err
-	}
-	return apiCertificate(c)
-}
-
-func apiRequestCertificate(c *call, w issuing.Wanted) (map[string]string, error) {
-	slot, fp, err := c.findKey()
-	if err != nil {
-		return nil, err
-	}
-	der, err := c.m.Issuing.Request(c.Request().Context(), c.actor, slot, fp, w)
-	return map[string]string{"request": requestPEM(der)}, err
 }

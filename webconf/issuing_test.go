@@ -26,7 +26,9 @@ func issuingPages(v *situation.Situation, text string) []page {
 	ca.Chain = []issuing.Certificate{done.Chain[0]}
 	ca.Chain[0].CA = true
 	cas := []issuing.CA{{Slot: text, Label: text, Fingerprint: "0c", Ends: v.Now}}
-	asked := proposed(key, cas)
+	parts := []issuing.Part{{Name: "Subject", Values: []string{text}, Changed: true, Before: []string{text}}, {Name: text, Values: []string{text, text}, Critical: true}, {Name: "Policies", Changed: true, Before: []string{text}}}
+	plan := issuing.Plan{Use: issuing.ForCA, Subject: text, Until: v.Now, Renews: true, Parts: parts, Remarks: issuing.Remarks{Notes: []string{text}, Warnings: []string{text}}}
+	ca.Parts = parts
 	refused := failed("certify", text)
 	refused.fail("signer", "%s", text)
 	brought := failed("import", text)
@@ -35,8 +37,9 @@ func issuingPages(v *situation.Situation, text string) []page {
 		newKeyForm(v, "Slot01", []issuing.KeyType{{Name: "ec-p256", Words: "EC P-256"}, {Name: text, Words: text}}, newForm("key", map[string]string{"certificate": "yes"})),
 		newKeyForm(v, text, nil, failed("key", text)),
 		newImportKeyPage(v.State, "Slot01", v.Node, []byte("point"), newForm("key", nil)), newImportKeyPage(v.State, text, text, []byte(text), failed("key", text)),
-		newCertifyPage(key, cas, nil, ""), newCertifyPage(key, cas, asked, "-----BEGIN CERTIFICATE REQUEST-----\n"+text), newCertifyPage(done, nil, nil, ""), newCertifyPage(key, nil, refused, ""), newCertifyPage(done, cas, brought, ""),
-		newCertifyPage(ca, nil, failed("sign", text), "").signed(text),
+		newCertifyPage(key, cas, nil, false), newCertifyPage(done, nil, nil, true), newCertifyPage(key, nil, refused, false), newCertifyPage(done, cas, brought, false),
+		newCertifyPage(ca, nil, failed("sign", text), false), newSignPage(ca, issuing.Asked{PEM: text, Parts: parts}, failed("sign", text)),
+		newPreviewPage(ca, plan, proposed(ca, cas), "/sign"), newSignedPage(ca, issuing.Signed{Chain: text, SHA256: "0b", Plan: plan}),
 	}...)
 }
 
@@ -100,6 +103,6 @@ func TestKeyFromThePage(t *testing.T) {
 	request := html.UnescapeString(regexp.MustCompile(`(?s)-----BEGIN CERTIFICATE REQUEST.*?END CERTIFICATE REQUEST-----`).FindString(b.post(server+"/request.csr", "use", "tls", "alternative_names", "a.example").body))
 	b.post(root+"/sign", "request", request, "days", "30").wants(t, http.StatusOK, "Signed certificate", "BEGIN CERTIFICATE")
 	b.post(root+"/sign", "request", "text").wants(t, http.StatusUnprocessableEntity, "not a certificate request")
-	b.upload(server+"/import", "file", "x.crt", b.get(root+"/certificate.der").body).wants(t, http.StatusUnprocessableEntity, "for another key")
+	b.upload(root+"/import", "file", "x.crt", b.get(server+"/certificate.der").body).wants(t, http.StatusUnprocessableEntity, "for another key")
 	b.upload(server+"/import", "file", "x.p7b", b.get(server+"/chain.pem").body).wants(t, http.StatusSeeOther)
 }

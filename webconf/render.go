@@ -29,7 +29,7 @@ func functions(files *static) template.FuncMap {
 		},
 
 		"input": newInput, "codeInput": newCodeInput,
-		"keyName": situation.KeyName,
+		"keyName": situation.KeyName, "detailParts": detailParts, "shortDetail": shortDetail,
 
 		"minCode":       func() int { return node.MinCode },
 		"minPassphrase": func() int { return nodekey.MinPassphrase },

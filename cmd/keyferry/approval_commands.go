@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf"
 	"github.com/spf13/cobra"
 )
@@ -46,7 +47,11 @@ func approvalTable(v approvals.View, row func(...any)) {
 	row("Request", v.ID)
 	row("Action", v.Act)
 	row("Object", v.Object)
-	row("Detail", orDash(v.Detail))
+	about, parts := issuing.PartsIn(v.Act, v.Detail)
+	row("Detail", orDash(about))
+	for _, p := range parts {
+		row("  "+p.Name, p)
+	}
 	for i, k := range append(v.Keys, v.Reaches...) {
 		head := ""
 		if i == 0 {

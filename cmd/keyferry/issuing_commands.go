@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/pem"
 	"errors"
@@ -48,117 +47,8 @@ rsa-3072 or rsa-4096.`,
 	return a.dataFlag(c)
 }
 
-// wantedFlags are what a certificate contains. What nobody says is as in the certificate that the key has.
-func wantedFlags(c *cobra.Command, w *issuing.Wanted) {
-	c.Flags().StringVar(&w.Use, "use", "", "what it is for: `ca`, tls, ocsp or code-signing")
-	c.Flags().StringVar(&w.Name, "name", "", "`name` of the CA, server or publisher (CN)")
-	c.Flags().StringSliceVar(&w.Hosts, "host", nil, "host `name` or IP address of a server; may be repeated")
-	c.Flags().StringVar(&w.Organization, "organization", "", "`organization` (O)")
-	c.Flags().StringVar(&w.Unit, "unit", "", "`unit` of the organization (OU)")
-	c.Flags().StringVar(&w.Locality, "city", "", "`city` (L)")
-	c.Flags().StringVar(&w.State, "state", "", "`state` or province (ST)")
-	c.Flags().StringVar(&w.Country, "country", "", "`country`, two letters (C)")
-}
-
-// asBefore fills in what was not said, unless that is about another purpose.
-func asBefore(w issuing.Wanted, next issuing.Wanted) issuing.Wanted {
-	w.Use = cmp.Or(w.Use, next.Use)
-	w.Name = cmp.Or(w.Name, next.Name)
-	w.Organization, w.Unit, w.Locality = cmp.Or(w.Organization, next.Organization), cmp.Or(w.Unit, next.Unit), cmp.Or(w.Locality, next.Locality)
-	w.State, w.Country = cmp.Or(w.State, next.State), cmp.Or(w.Country, next.Country)
-	if w.Use == next.Use {
-		w.Days = cmp.Or(w.Days, next.Days)
-		if len(w.Hosts) == 0 {
-			w.Hosts = next.Hosts
-		}
-	}
-	return w
-}
-
 func (a *app) certificateOf(ctx context.Context, args []string) (issuing.Status, error) {
 	return get[issuing.Status](ctx, a.client(), keyPath(args[0], args[1])+"/certificate")
-}
-
-func (a *app) keysCertify() *cobra.Command {
-	var o issuing.Order
-	var replace bool
-	c := &cobra.Command{
-		Use:   "certify SLOT KEY",
-		Short: "Create or renew the certificate of a key",
-		Long: `Create a certificate for a key on this node: self-signed, for a root CA, or with --ca signed by a CA key
-on this node. To renew it, use --replace: what you do not change stays as it is.`,
-		Example: "  keyferry keys certify RootCA root-2026 --name \"Example Root CA\" --country DE\n  keyferry keys certify IssuingCA issuing-2026 --name \"Example Issuing CA\" --ca root-2026 --ca-slot RootCA\n  keyferry keys certify web tls --use tls --host www.example.com --ca issuing-2026 --ca-slot IssuingCA",
-		Args:    cobra.ExactArgs(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			before, err := a.certificateOf(c.Context(), args)
-			if err != nil {
-				return err
-			}
-			if len(before.Chain) > 0 {
-				if !replace {
-					return fmt.Errorf("the key already has a certificate, valid until %s: add --replace to renew it", before.Chain[0].Until.Format("2006-01-02"))
-				}
-				o.Replaces = before.Chain[0].SHA256
-			}
-			o.Wanted = asBefore(o.Wanted, before.Next)
-			return a.showCertificate(post[issuing.Status](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate", o))
-		},
-	}
-	wantedFlags(c, &o.Wanted)
-	c.Flags().IntVar(&o.Days, "days", 0, "`days` for which it is valid")
-	c.Flags().StringVar(&o.IssuerKey, "ca", "", "CA `key` that signs it")
-	c.Flags().StringVar(&o.IssuerSlot, "ca-slot", "", "`slot` of the CA key, if it is another one")
-	c.Flags().BoolVar(&replace, "replace", false, "replace the current certificate")
-	return a.dataFlag(c)
-}
-
-func (a *app) keysRequest() *cobra.Command {
-	var w issuing.Wanted
-	c := &cobra.Command{
-		Use:     "request SLOT KEY",
-		Short:   "Create a certificate request for another CA",
-		Long:    "Create a certificate request (PKCS #10, PEM) that another CA signs. Then use \"keyferry keys import-certificate\".",
-		Example: "  keyferry keys request web tls --use tls --host www.example.com >www.csr",
-		Args:    cobra.ExactArgs(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			before, err := a.certificateOf(c.Context(), args)
-			if err != nil {
-				return err
-			}
-			made, err := post[map[string]string](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/request", asBefore(w, before.Next))
-			if err == nil {
-				_, err = io.WriteString(a.out, made["request"])
-			}
-			return err
-		},
-	}
-	wantedFlags(c, &w)
-	return c
-}
-
-func (a *app) keysSignRequest() *cobra.Command {
-	days := 0
-	c := &cobra.Command{
-		Use:   "sign-request SLOT KEY FILE",
-		Short: "Sign a certificate request with a CA key",
-		Long: `Sign a certificate request with a CA key on this node, for a key in another HSM or on another node. The
-certificate and its chain are written to standard output. Use - to read standard input.`,
-		Example: "  keyferry keys sign-request RootCA root-2026 issuing.csr >issuing.pem",
-		Args:    cobra.ExactArgs(3),
-		RunE: func(c *cobra.Command, args []string) error {
-			file, err := readCertificateFile(args[2])
-			if err != nil {
-				return err
-			}
-			made, err := post[map[string]string](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/sign", map[string]any{"request": file, "days": days})
-			if err == nil {
-				_, err = io.WriteString(a.out, made["chain"])
-			}
-			return err
-		},
-	}
-	c.Flags().IntVar(&days, "days", 0, "`days` for which the certificate is valid")
-	return c
 }
 
 // readCertificateFile reads a file, or standard input, and nothing that is too large for a certificate.

@@ -2,100 +2,142 @@ package issuing
 
 import (
 	"context"
-	"crypto"
-	"crypto/rand"
-	"crypto/x509"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// next proposes what a certificate contains: the same as the one before, or the subject that was written to the token.
-func (h held) next() Wanted {
-	if len(h.chain) > 0 {
-		return wantedBy(standard(h.chain[0]))
-	}
-	w := Wanted{Name: clipped(hsm.Shown(h.key.Label), maxCommonName)}
-	if n, err := subjectOf(h.key.PublicStored.Subject); err == nil && n.CommonName != "" {
-		w = wantedIn(n)
-	}
-	w.Use = ForCA
-	return w
-}
-
-// nameServer calls a server by its first host where only the label of its key was proposed: CAs reject a name that is no host.
-func (w *Wanted) nameServer(h held) {
-	if w.Use == ForTLS && len(h.chain) == 0 && w.Name == clipped(hsm.Shown(h.key.Label), maxCommonName) {
-		w.Name = clipped(w.Hosts[0], maxCommonName)
-	}
-}
-
-// An Order says which certificate a key is to get, and from whom.
+// An Order says which certificate a key is to get, and from whom. Without an issuer, the first certificate is self-signed and
+// a renewal has the same issuer as before.
 type Order struct {
 	Wanted
-	IssuerSlot string `json:"issuer_slot,omitempty"` // of a CA key on this node; without one the key signs its own certificate
+	IssuerSlot string `json:"issuer_slot,omitempty"` // of a CA key on this node
 	IssuerKey  string `json:"issuer_key,omitempty"`  // its fingerprint
+	SelfSigned bool   `json:"self_signed,omitempty"` // the key signs, also if a CA signed the current certificate
+	Serial     string `json:"serial,omitempty"`      // KeepSerial or NewSerial
 	Replaces   string `json:"replaces,omitempty"`    // SHA-256 of the certificate that the key has, so that none is replaced unseen
+	Planned    string `json:"planned,omitempty"`     // Plan.Digest, so that nothing else is signed
 }
 
-// Issue signs a certificate for a key and puts it on the token.
+// Certified is the status of a key that has just got a certificate.
+type Certified struct {
+	Status
+	Remarks
+}
+
+// Preview returns what Certify would sign.
+func (i *Issuing) Preview(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) (Plan, error) {
+	_, d, err := i.draftOrder(ctx, actor, slot, fingerprint, o)
+	if err != nil {
+		return Plan{}, err
+	}
+	return d.plan(), nil
+}
+
+// Issue is Certify without the plan.
 func (i *Issuing) Issue(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) error {
-	if err := o.clean(); err != nil {
-		return err
-	}
-	if o.Use == ForOCSP && o.IssuerKey == "" {
-		return fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: choose that CA key, or create a request")}
-	}
+	_, err := i.Certify(ctx, actor, slot, fingerprint, o)
+	return err
+}
+
+// Certify signs a certificate for a key and puts it on the token. It returns the plan that it carried out.
+func (i *Issuing) Certify(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) (Plan, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	h, err := i.find(ctx, slot, fingerprint)
+	h, d, err := i.draftOrder(ctx, actor, slot, fingerprint, o)
 	if err != nil {
-		return err
+		return Plan{}, err
 	}
-	o.nameServer(h)
-	if len(h.chain) > 0 && h.current() != strings.ToLower(o.Replaces) {
-		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: fmt.Sprintf("nothing was done: the key already has a certificate, valid until %s. Check it first, then replace it", day(h.chain[0].NotAfter))})
-	}
-	if node := i.certifiedOn(slot, fingerprint); len(h.chain) == 0 && node != "" {
-		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: fmt.Sprintf("nothing was done: the key already has a certificate on %s. If it does not arrive here in a moment, import it", node)})
-	}
-	public, err := h.key.PublicKey()
+	act, err := d.act(actor, h.about(), o.Planned)
 	if err != nil {
-		return acts.Refuse("no certificates can be created for keys of the type %s", h.key.Kind())
+		return Plan{}, err
 	}
-	now := i.h.Now()
-	t, err := o.template(public, now)
-	if err != nil {
-		return err
+	act.Kinds, act.Key = []string{kindOfUse(useOf(d.cert))}, h.named()
+	if !d.self {
+		act.Signer = d.by.slot
 	}
-	by, issuer, above, who, signs := h, t, []*certs.Certificate(nil), "itself", ""
-	if o.IssuerKey != "" {
-		if by, err = i.issuer(ctx, actor, o, t, now); err != nil {
-			return err
-		}
-		issuer, above, who, signs = standard(by.chain[0]), by.chain, fmt.Sprintf("key %q in slot %q", by.key.Name(), by.slot), by.slot
-	}
-	signer, err := keyforms.Signer(by.token, by.key)
-	if err != nil {
-		return err
-	}
-	// Where others approve this, it is the same act when it is repeated the next day, and for no other key.
-	detail := fmt.Sprintf("for key %q (fingerprint %s): subject %s, %s, valid for %s, signed by %s", h.key.Name(), keyforms.Fingerprint(h.key), t.Subject, o.Use, acts.Plural(o.Days, "day"), who)
-	return i.change(ctx, slot, "a certificate was created", acts.Act{Actor: actor, Name: "certificate.issue", Detail: detail, Kinds: []string{kindOfUse(o.Use)}, Key: h.named(), Signer: signs}, func(ctx context.Context) error {
-		c, err := signed(t, issuer, public, signer)
+	return d.plan(), i.change(ctx, slot, "a certificate was created", act, func(ctx context.Context) error {
+		chain, err := d.sign()
 		if err != nil {
 			return err
 		}
-		return h.store(ctx, append([]*certs.Certificate{c}, above...))
+		if err := h.store(ctx, chain); err != nil {
+			return fmt.Errorf("%w; it was signed with %s", err, act.Outcome)
+		}
+		return nil
 	})
+}
+
+// about begins the detail of an act for the key.
+func (h held) about() string {
+	return fmt.Sprintf("for key %s, fingerprint %s", h.key.Name(), acts.Short(h.named().Fingerprint))
+}
+
+func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fingerprint string, o Order) (held, *draft, error) {
+	h, err := i.find(ctx, slot, fingerprint)
+	if err != nil {
+		return h, nil, err
+	}
+	if o.SelfSigned && o.IssuerKey != "" {
+		return h, nil, fieldError{"signer", invalid("a certificate is either self-signed or signed by a CA key: choose one")}
+	}
+	d := &draft{by: h, self: o.SelfSigned || o.IssuerKey == fingerprint || o.IssuerKey == "" && (len(h.chain) == 0 || h.chain[0].SelfSigned())}
+	pathLength := 0
+	if d.self {
+		pathLength = NoLimit
+	}
+	if d.cert, d.old, err = h.contents(o.Wanted, pathLength); err != nil {
+		return h, nil, err
+	}
+	if d.self && useOf(d.cert) == ForOCSP && !(d.sameIssuer() && useOf(d.old) == ForOCSP) {
+		return h, nil, fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: choose that CA key, or create a request")}
+	}
+	if err := i.checkReplaces(h, o.Replaces); err != nil {
+		return h, nil, err
+	}
+	if !d.self && o.IssuerKey == "" {
+		d.by, err = i.earlierIssuer(ctx, actor, h)
+	} else if !d.self {
+		d.by, err = i.caKey(ctx, actor, o.IssuerSlot, o.IssuerKey)
+	}
+	if err != nil {
+		return h, nil, err
+	}
+	if !d.cert.Extensions.Has(certs.SubjectKeyID) && (d.old == nil || d.cert.IsCA() && !d.old.IsCA()) {
+		d.cert.Extensions = d.cert.Extensions.With(certs.NewKeyID(certs.KeyIDOf(d.cert.PublicKey)))
+	}
+	if err := d.chooseSerial(o.Serial, h.all()); err != nil {
+		return h, nil, err
+	}
+	if err := d.complete(o.Wanted, i.h.Now()); err != nil {
+		return h, nil, err
+	}
+	if d.old != nil {
+		d.explainRenewal()
+	}
+	return h, d, nil
+}
+
+// checkReplaces refuses to replace a certificate that the author of an order has not seen.
+func (i *Issuing) checkReplaces(h held, seen string) error {
+	changed := func(format string, args ...any) error {
+		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was done: " + fmt.Sprintf(format, args...)})
+	}
+	if len(h.chain) > 0 {
+		if h.chain[0].SHA256() != strings.ToLower(seen) {
+			return changed("the key already has a certificate, valid until %s. Check it first, then replace it", day(h.chain[0].NotAfter))
+		}
+		return nil
+	}
+	if node := i.certifiedOn(h.slot, h.named().Fingerprint); node != "" {
+		return changed("the key already has a certificate on %s. If it does not arrive here in a moment, import it", node)
+	}
+	return nil
 }
 
 // certifiedOn is another node on which a key has a certificate: somebody may have created it there a moment ago.
@@ -109,69 +151,14 @@ func (i *Issuing) certifiedOn(slot, fingerprint string) string {
 	return ""
 }
 
-// issuer finds the CA key that an order names, and holds the certificate to what the CA may certify.
-func (i *Issuing) issuer(ctx context.Context, actor cluster.Actor, o Order, t *x509.Certificate, now time.Time) (held, error) {
-	if err := cluster.Authorize(i.h.State(), actor, i.h.Name(), cluster.MayManageKeys, o.IssuerSlot); err != nil {
+// caKey finds a key with which the actor may certify others.
+func (i *Issuing) caKey(ctx context.Context, actor cluster.Actor, slot, fingerprint string) (held, error) {
+	if err := cluster.Authorize(i.h.State(), actor, i.h.Name(), cluster.MayManageKeys, slot); err != nil {
 		return held{}, err
 	}
-	by, err := i.find(ctx, o.IssuerSlot, o.IssuerKey)
-	if err != nil {
-		return held{}, err
+	by, err := i.find(ctx, slot, fingerprint)
+	if err == nil && (len(by.chain) == 0 || !by.chain[0].IsCA()) {
+		err = acts.Refuse("the key %s has no CA certificate, so it cannot sign others", by.key.Name())
 	}
-	switch {
-	case len(by.chain) == 0 || !by.chain[0].IsCA():
-		return held{}, acts.Refuse("the key %q has no CA certificate, so it cannot sign others", by.key.Name())
-	case now.After(by.chain[0].NotAfter):
-		return held{}, acts.Refuse("the certificate of the CA key %q expired on %s: renew it first", by.key.Name(), day(by.chain[0].NotAfter))
-	case o.Use == ForCA && by.chain[0].Extensions.PathLength() == 0:
-		return held{}, acts.Refuse("the CA key %q is itself an intermediate CA that may not certify other CAs: choose the root", by.key.Name())
-	}
-	if t.NotAfter.After(by.chain[0].NotAfter) {
-		t.NotAfter = by.chain[0].NotAfter
-	}
-	t.MaxPathLenZero = t.IsCA
-	return by, nil
-}
-
-// Request creates a certificate request (PKCS #10, DER) that another CA signs. The token remembers the subject.
-func (i *Issuing) Request(ctx context.Context, actor cluster.Actor, slot, fingerprint string, w Wanted) ([]byte, error) {
-	w.Days = 0 // the CA decides
-	if err := w.clean(); err != nil {
-		return nil, err
-	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	h, err := i.find(ctx, slot, fingerprint)
-	if err != nil {
-		return nil, err
-	}
-	w.nameServer(h)
-	signer, err := keyforms.Signer(h.token, h.key)
-	if err != nil {
-		return nil, err
-	}
-	var request []byte
-	detail := fmt.Sprintf("for key %q (fingerprint %s): subject %s, %s", h.key.Name(), acts.Short(fingerprint), w.subject(), w.Use)
-	err = i.do(ctx, slot, acts.Act{Actor: actor, Name: "certificate.request", Detail: detail, Kinds: []string{kindOfUse(w.Use)}, Key: h.named()}, func(ctx context.Context) error {
-		if request, err = w.request(signer, i.h.Now()); err == nil && len(h.chain) == 0 && h.key.PublicObject {
-			i.expect(ctx, h.token, h.key, w.subject())
-		}
-		if err != nil {
-			return err
-		}
-		return i.keepRequest(ctx, h, request)
-	})
-	return request, err
-}
-
-func (w Wanted) request(signer crypto.Signer, now time.Time) ([]byte, error) {
-	t, err := w.template(signer.Public(), now)
-	if err != nil {
-		return nil, err
-	}
-	asked, err := extensions(t)
-	if err != nil {
-		return nil, err
-	}
-	return x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: t.Subject, ExtraExtensions: asked}, signer)
+	return by, err
 }

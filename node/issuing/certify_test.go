@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	zx509 "github.com/zmap/zcrypto/x509"
@@ -122,7 +123,10 @@ func TestCAWithItsCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := identity.Certificates([]byte(chain))
-		if err != nil || len(got) != 2 || wantedBy(got[0]).Use != use || got[0].CheckSignatureFrom(got[1]) != nil || wantedBy(got[0]).Days != 100 {
+		if err != nil || len(got) != 2 || got[0].CheckSignatureFrom(got[1]) != nil {
+			t.Fatalf("%s: %v, %+v", use, err, got)
+		}
+		if c, err := certs.Parse(got[0].Raw); err != nil || wantedBy(c).Use != use || wantedBy(c).Days != 100 {
 			t.Errorf("%s: %v, %+v", use, err, got)
 		}
 	}
@@ -147,8 +151,8 @@ func TestCAWithItsCertificates(t *testing.T) {
 		"signed by a server":       {code, by(server, Wanted{Use: ForCode, Name: "x"}), "has no CA certificate"},
 		"long name":                {root, Order{Wanted: Wanted{Use: ForCA, Name: strings.Repeat("ü", 300)}}, "300 characters; certificates allow 64"},
 		"country":                  {root, Order{Wanted: Wanted{Use: ForCA, Name: "x", Country: "Germany"}}, "two letters"},
-		"OCSP without its CA":      {ocsp, Order{Wanted: Wanted{Use: ForOCSP, Name: "x"}}, "has to be signed by the CA"},
-		"no host":                  {server, Order{Wanted: Wanted{Use: ForTLS, Name: "x"}}, "at least one host name"},
+		"OCSP without its CA":      {ocsp, Order{Wanted: Wanted{Use: ForOCSP, Name: "x"}, SelfSigned: true}, "has to be signed by the CA"},
+		"no host":                  {server, Order{Wanted: Wanted{Terms: Terms{Remove: []string{"alternative_names"}}}}, "at least one host name"},
 		"odd host":                 {server, Order{Wanted: Wanted{Use: ForTLS, Hosts: []string{"https://x/"}}}, "is not a host name"},
 	} {
 		c.o.Replaces = i.status(t, c.key).Chain[0].SHA256

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -18,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
@@ -110,7 +109,7 @@ func (i *Issuing) Create(ctx context.Context, actor cluster.Actor, slot string, 
 			i.settle(ctx, slot, keyforms.Fingerprint(key))
 		}
 		if !n.Uncertified {
-			i.expect(ctx, token, key, pkix.Name{CommonName: clipped(spec.Label, maxCommonName)})
+			i.expect(ctx, token, key, certs.Name{}.With(certs.CommonName, clipped(spec.Label, maxCommonName)))
 		}
 		if n.Escrow {
 			return i.Escrow.Keep(ctx, act, slot, token, key, what)
@@ -256,26 +255,12 @@ func (i *Issuing) free(ctx context.Context, token *hsm.Token, slot string, spec 
 
 // expect writes on the token, on any node's copy of it, that a key is to have a certificate with a subject: PKCS#11 has an attribute for
 // that. A module that does not let it be changed loses the reminder only.
-func (i *Issuing) expect(ctx context.Context, token *hsm.Token, key hsm.Key, subject pkix.Name) {
-	der, err := asn1.Marshal(subject.ToRDNSequence())
-	if err == nil {
-		like := key
-		like.PublicStored.Subject = der
-		err = adapt(ctx, token, hsm.Adaptation{Key: key, Like: hsm.Incoming{Key: like}})
-	}
-	if err != nil {
+func (i *Issuing) expect(ctx context.Context, token *hsm.Token, key hsm.Key, subject certs.Name) {
+	like := key
+	like.PublicStored.Subject = subject
+	if err := adapt(ctx, token, hsm.Adaptation{Key: key, Like: hsm.Incoming{Key: like}}); err != nil {
 		i.h.Log.Warn("the subject of a key was not written to its token", "key", key.Name(), "error", err)
 	}
-}
-
-// subjectOf reads such an attribute.
-func subjectOf(der []byte) (n pkix.Name, err error) {
-	var rdn pkix.RDNSequence
-	if _, err := asn1.Unmarshal(der, &rdn); err != nil {
-		return n, err
-	}
-	n.FillFromRDNSequence(&rdn)
-	return n, nil
 }
 
 // adapt changes what stands beside one key.

@@ -102,13 +102,13 @@ func (i *Issuing) keepIssued(ctx context.Context, by held, c *certs.Certificate)
 
 // keepRequest records the request of a key in place of the one before. A key that has asked for a CA certificate is a CA key.
 func (i *Issuing) keepRequest(ctx context.Context, h held, der []byte) error {
-	request, _, err := requested(der)
+	request, err := certs.ParseRequest(der)
 	if err != nil {
 		return err
 	}
 	r := h.record(cluster.KeptRequest, der)
 	r.Follows = h.current()
-	if asked := (certs.Certificate{Extensions: request.Extensions}); asked.IsCA() && i.h.State().KeyKind(r.Slot, r.Key) == cluster.UseCA {
+	if asCertificate(request).IsCA() && i.h.State().KeyKind(r.Slot, r.Key) == cluster.UseCA {
 		i.settle(ctx, r.Slot, r.Key)
 	}
 	return i.keep(ctx, r)
@@ -172,11 +172,11 @@ func (i *Issuing) pending(slot, fingerprint string) (request *PendingRequest, fo
 		return nil, "", err
 	}
 	r := records[len(records)-1]
-	parsed, hosts, err := requested(r.DER[0])
+	parsed, err := certs.ParseRequest(r.DER[0])
 	if err != nil {
 		return nil, "", err
 	}
-	return &PendingRequest{Subject: parsed.Subject.String(), Name: parsed.Subject.CommonName(), Hosts: hosts, Created: r.Time, By: r.By, PEM: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: r.DER[0]}))}, r.Follows, nil
+	return &PendingRequest{Subject: parsed.Subject.String(), Name: parsed.Subject.CommonName(), Hosts: certs.Hosts.Get(parsed.Extensions), Created: r.Time, By: r.By, PEM: certs.RequestPEM(r.DER[0])}, r.Follows, nil
 }
 
 // Pending returns the pending request of a key, or nil. It also answers where the key is not, or its slot is closed.

@@ -1,116 +1,233 @@
 package issuing
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"encoding/pem"
-	"fmt"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/certs"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/pubkey"
 )
 
-// Sign signs the request of another machine with a CA key on this node, and returns the certificate with its chain (PEM). The profile is
-// that of this package: of the request count its key, its names and what it is for.
-func (i *Issuing) Sign(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte, days int) (string, error) {
-	r, err := readRequest(file)
+// A Signing says what to issue for the request of another machine. The request's key, subject and key identifier are taken as
+// they are. Its use, hosts and name constraints are the defaults, and nothing else of it counts.
+type Signing struct {
+	Request []byte   `json:"request"` // PKCS #10, PEM or DER
+	Use     string   `json:"use,omitempty"`
+	Hosts   []string `json:"alternative_names,omitempty"`
+	Days    int      `json:"days,omitempty"`
+	Terms
+	Planned string `json:"planned,omitempty"` // Plan.Digest, so that nothing else is signed
+}
+
+// Signed is the certificate for a request.
+type Signed struct {
+	Chain  string `json:"chain"`  // the certificate and those of its issuers, in PEM
+	SHA256 string `json:"sha256"` // of the certificate
+	Plan   Plan   `json:"plan"`
+}
+
+// Asked is what a request asks for.
+type Asked struct {
+	PEM      string
+	Parts    []Part
+	Proposal Wanted // the defaults of a Signing
+}
+
+// ReadRequest returns what a request in any common form asks for.
+func ReadRequest(file []byte) (Asked, error) {
+	r, der, err := readRequest(file)
 	if err != nil {
-		return "", err
+		return Asked{}, err
 	}
-	w := wantedBy(&x509.Certificate{Subject: r.Subject, DNSNames: r.DNSNames, EmailAddresses: r.EmailAddresses, IPAddresses: r.IPAddresses, IsCA: asksForCA(r.Extensions), ExtKeyUsage: asksFor(r.Extensions)})
-	w.Days = days
-	o := Order{Wanted: w, IssuerSlot: slot, IssuerKey: fingerprint}
-	if err := o.clean(); err != nil {
-		return "", err
+	return Asked{certs.RequestPEM(der), partsOf(asCertificate(r)), proposal(r)}, nil
+}
+
+func asCertificate(r *certs.Request) *certs.Certificate {
+	c := blank(r.Subject, r.PublicKey)
+	c.Extensions = r.Extensions
+	return c
+}
+
+func proposal(r *certs.Request) Wanted {
+	all := wantedBy(asCertificate(r))
+	w := Wanted{Use: all.Use, Hosts: all.Hosts, Terms: Terms{Permitted: all.Permitted, Excluded: all.Excluded}}
+	if host := r.Subject.Host(); len(w.Hosts) == 0 && w.Use == ForTLS && host != "" {
+		w.Hosts = []string{host}
 	}
+	return w
+}
+
+// PreviewSigning returns what SignRequest would sign.
+func (i *Issuing) PreviewSigning(ctx context.Context, actor cluster.Actor, slot, fingerprint string, s Signing) (Plan, error) {
+	d, err := i.draftSigning(ctx, actor, slot, fingerprint, s)
+	if err != nil {
+		return Plan{}, err
+	}
+	return d.plan(), nil
+}
+
+// Sign is SignRequest with the defaults. It returns the certificate with its chain (PEM).
+func (i *Issuing) Sign(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte, days int) (string, error) {
+	signed, err := i.SignRequest(ctx, actor, slot, fingerprint, Signing{Request: file, Days: days})
+	return signed.Chain, err
+}
+
+// SignRequest certifies the key in a request with a CA key on this node.
+func (i *Issuing) SignRequest(ctx context.Context, actor cluster.Actor, slot, fingerprint string, s Signing) (Signed, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	t, err := o.template(r.PublicKey, i.h.Now())
+	d, err := i.draftSigning(ctx, actor, slot, fingerprint, s)
 	if err != nil {
-		return "", acts.Refuse("no certificates can be created for keys of this type")
+		return Signed{}, err
 	}
-	by, err := i.issuer(ctx, actor, o, t, i.h.Now())
+	act, err := d.act(actor, "for a request", s.Planned)
 	if err != nil {
-		return "", err
+		return Signed{}, err
 	}
-	signer, err := keyforms.Signer(by.token, by.key)
-	if err != nil {
-		return "", err
-	}
-	s := Status{}
-	detail := fmt.Sprintf("for a request: subject %s, %s, valid for %s, signed by key %q; SHA-256 of the public key %x", t.Subject, o.Use, acts.Plural(o.Days, "day"), by.key.Name(), sha256.Sum256(r.RawSubjectPublicKeyInfo))
-	err = i.do(ctx, slot, acts.Act{Actor: actor, Name: "certificate.issue", Detail: detail, Kinds: []string{cluster.UseCA}, Key: by.named()}, func(ctx context.Context) error {
-		c, err := signed(t, standard(by.chain[0]), r.PublicKey, signer)
-		if err == nil {
-			for _, one := range append([]*certs.Certificate{c}, by.chain...) {
-				s.Chain = append(s.Chain, describe(one))
-			}
-			err = i.keepIssued(ctx, by, c)
+	act.Kinds, act.Key = []string{cluster.UseCA}, d.by.named()
+	var chain []*certs.Certificate
+	err = i.do(ctx, slot, act, func(ctx context.Context) error {
+		if chain, err = d.sign(); err != nil {
+			return err
 		}
-		return err
+		return i.keepIssued(ctx, d.by, chain[0])
 	})
-	return s.ChainPEM(), err
-}
-
-// readRequest reads a request in PEM or DER, signed by its own key.
-func readRequest(file []byte) (*x509.CertificateRequest, error) {
-	text, err := identity.Text(file)
-	if err == nil {
-		if b, _ := pem.Decode(text); b != nil {
-			if !strings.HasSuffix(b.Type, "CERTIFICATE REQUEST") {
-				return nil, invalid("this is not a certificate request, but %q", b.Type)
-			}
-			file = b.Bytes
-		}
-	}
-	r, err := x509.ParseCertificateRequest(file)
 	if err != nil {
-		return nil, invalid("this is not a certificate request in PEM or DER")
+		return Signed{}, err
 	}
-	if err := r.CheckSignature(); err != nil {
-		return nil, invalid("the signature of the request is not valid: create the request again")
+	signed := Signed{SHA256: chain[0].SHA256(), Plan: d.plan()}
+	for _, c := range chain {
+		signed.Chain += c.PEM()
 	}
-	return r, nil
+	return signed, nil
 }
 
-func asksForCA(list []pkix.Extension) bool {
-	var basic struct {
-		CA bool `asn1:"optional"`
+func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, fingerprint string, s Signing) (*draft, error) {
+	r, _, err := readRequest(s.Request)
+	if err != nil {
+		return nil, err
 	}
-	at := slices.IndexFunc(list, func(e pkix.Extension) bool { return e.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 19}) })
-	if at < 0 {
-		return false
+	w := s.wanted(r)
+	d := &draft{cert: blank(r.Subject, r.PublicKey)}
+	if err := w.edit(d.cert, "", 0); err != nil {
+		if s.Use == "" && Field(err) == "alternative_names" && len(w.Hosts) == 0 {
+			err = fieldError{"use", invalid("the request names no host and does not say what it is for: choose the use, and for TLS the host names")}
+		}
+		return nil, err
 	}
-	_, err := asn1.Unmarshal(list[at].Value, &basic)
-	return err == nil && basic.CA
+	if err := d.nameRequest(r); err != nil {
+		return nil, err
+	}
+	if d.by, err = i.caKey(ctx, actor, slot, fingerprint); err != nil {
+		return nil, err
+	}
+	if fingerprintIn(d.cert) == fingerprint {
+		return nil, invalid("this is the request of the CA key itself: have another CA sign it, or renew its certificate")
+	}
+	if err := d.complete(w, i.h.Now()); err != nil {
+		return nil, err
+	}
+	d.explainRequest(r)
+	return d, nil
 }
 
-// asksFor finds out whether a request is for code signing or an OCSP responder; everything else is for TLS.
-func asksFor(list []pkix.Extension) []x509.ExtKeyUsage {
-	for _, e := range list {
-		var uses []asn1.ObjectIdentifier
-		if !e.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 37}) {
-			continue
-		}
-		if _, err := asn1.Unmarshal(e.Value, &uses); err != nil {
-			continue
-		}
-		for _, u := range uses {
-			switch {
-			case u.Equal(asn1.ObjectIdentifier{1, 3, 6, 1, 5, 5, 7, 3, 3}):
-				return []x509.ExtKeyUsage{x509.ExtKeyUsageCodeSigning}
-			case u.Equal(asn1.ObjectIdentifier{1, 3, 6, 1, 5, 5, 7, 3, 9}):
-				return []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}
-			}
+// wanted fills in the defaults of a request.
+func (s Signing) wanted(r *certs.Request) Wanted {
+	proposed := proposal(r)
+	w := Wanted{Use: cmp.Or(s.Use, proposed.Use), Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
+	if w.Use != ForTLS && !r.Extensions.Has(certs.AlternativeNames) {
+		proposed.Hosts = nil
+	}
+	for at, p := range w.listParts() {
+		if len(*p.texts) == 0 && !slices.Contains(w.Remove, p.field) && (!p.ca || w.Use == ForCA) {
+			*p.texts = *proposed.listParts()[at].texts
 		}
 	}
+	return w
+}
+
+// nameRequest gives the draft the subject and the key identifier of its request.
+func (d *draft) nameRequest(r *certs.Request) error {
+	c := d.cert
+	if !bytes.Equal(c.Subject, r.Subject) {
+		return fieldError{"remove", invalid("the subject of a request cannot be changed: ask for a new request")}
+	}
+	if c.Subject.Empty() { // RFC 5280, section 4.1.2.6
+		at := slices.IndexFunc(c.Extensions, func(e certs.Extension) bool { return e.ID == certs.AlternativeNames })
+		if at < 0 || c.IsCA() {
+			return invalid("the request has an empty subject, which is only possible with alternative names and not for a CA: ask for a request with a subject")
+		}
+		c.Extensions[at].Critical = true
+	}
+	id := r.Extensions.KeyID()
+	if len(id) == 0 {
+		id = certs.KeyIDOf(c.PublicKey)
+	}
+	c.Extensions = c.Extensions.With(certs.NewKeyID(id))
 	return nil
+}
+
+// explainRequest says where the draft differs from what its request asks for.
+func (d *draft) explainRequest(r *certs.Request) {
+	c, asked := d.cert, asCertificate(r)
+	if asked.IsCA() && !c.IsCA() {
+		d.note("The request asks for a CA certificate. This is not one.")
+	}
+	if n := asked.Extensions.PathLength(); asked.IsCA() && c.IsCA() && n != NoLimit && n != c.Extensions.PathLength() {
+		d.warn("The request asks for the path length %d, which the certificate does not have. Set it if this CA has other CAs below it.", n)
+	}
+	if c.IsCA() && c.SelfIssued() {
+		d.warn("The request has the subject of the CA that signs it, so programs take its key for a new key of that CA.")
+	}
+	if k, err := pubkey.OfInfo(c.PublicKey); err == nil && k.Type == pubkey.RSA && k.Bits < 2048 {
+		d.warn("The request's RSA key has %d bits, which is not secure. Most programs reject such a certificate.", k.Bits)
+	}
+	if names := r.Extensions.NamesNotListed(); len(names) > 0 {
+		d.warn("Keyferry does not issue these names in the request: %s.", some(names))
+	}
+	var others []string
+	for _, e := range r.Extensions.Without(certs.BasicConstraints, certs.SubjectKeyID, certs.AlternativeNames) {
+		if name := certs.ExtensionName(e.ID); !unchanged(c, asked, e.ID) && !slices.Contains(others, name) {
+			others = append(others, name)
+		}
+	}
+	if len(others) > 0 {
+		d.note("The certificate differs from the request in: %s.", some(others))
+	}
+}
+
+// readRequest reads the one request in a file, and verifies its signature.
+func readRequest(file []byte) (*certs.Request, []byte, error) {
+	var found [][]byte
+	for b, rest := pem.Decode(identity.PEM(file)); b != nil; b, rest = pem.Decode(rest) {
+		if strings.HasSuffix(b.Type, "PRIVATE KEY") {
+			return nil, nil, invalid("this contains a private key: use the request only, and leave the key where it is")
+		}
+		if _, err := certs.ParseRequest(b.Bytes); err == nil {
+			found = append(found, b.Bytes)
+		}
+	}
+	if len(found) > 1 {
+		return nil, nil, invalid("the file contains %d requests: sign them one by one", len(found))
+	}
+	der := append(found, file)[0]
+	r, err := certs.ParseRequest(der)
+	if err != nil {
+		_, why := identity.DecodeRequest(file) // which says what the file is instead
+		return nil, nil, invalid("%v", cmp.Or(why, err))
+	}
+	err = r.CheckSignature()
+	if _, unchecked := errors.AsType[*certs.AlgorithmError](err); unchecked {
+		return nil, nil, invalid("the request cannot be accepted, because %v: create it again with RSA or ECDSA and SHA-256", err)
+	} else if err != nil {
+		return nil, nil, invalid("the signature of the request is not valid: create the request again")
+	}
+	return r, der, nil
 }

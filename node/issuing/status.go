@@ -10,8 +10,6 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/certs"
-	"github.com/keyferry/keyferry/node/keyforms"
-	"github.com/keyferry/keyferry/pubkey"
 )
 
 // A Certificate is one as people read it.
@@ -41,6 +39,8 @@ type Status struct {
 	SelfSigned  bool          `json:"self_signed"`
 	IssuerKey   string        `json:"issuer_key,omitempty"` // fingerprint of the key that signed its certificate, if it is known and another one
 	Next        Wanted        `json:"next"`                 // what another certificate would contain, unless somebody says otherwise
+
+	Parts []Part `json:"parts,omitempty"` // what its certificate says about it
 
 	Problem string          `json:"chain_problem,omitempty"` // what is wrong with the issuers or signatures of its chain
 	Request *PendingRequest `json:"request,omitempty"`
@@ -74,10 +74,11 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 	for _, c := range h.chain {
 		s.Chain = append(s.Chain, i.describeNow(c))
 	}
+	if len(h.chain) > 0 {
+		s.Parts = partsOf(h.chain[0])
+	}
 	if len(h.chain) > 1 {
-		if public, err := pubkey.OfCertificate(h.chain[1].Raw); err == nil {
-			s.IssuerKey = keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
-		}
+		s.IssuerKey = fingerprintIn(h.chain[1])
 	}
 	s.SelfSigned, s.Problem = len(h.chain) == 1 && h.missing == "" && uncheckedRoot(h.chain[0]) == nil, h.problem()
 	return s, i.addRecords(&s, h)
@@ -121,7 +122,7 @@ func (h held) problem() string {
 
 func describe(c *certs.Certificate) Certificate {
 	return Certificate{Subject: c.Subject.String(), Issuer: c.Issuer.String(), Serial: c.Serial.Text(16), From: c.NotBefore, Until: c.NotAfter, SHA256: c.SHA256(),
-		CA: c.IsCA(), Hosts: hostsOf(standard(c)), PEM: c.PEM()}
+		CA: c.IsCA(), Hosts: append(certs.Hosts.Get(c.Extensions), c.Extensions.NamesNotListed()...), PEM: c.PEM()}
 }
 
 // describeNow is describe, and says whether the certificate has expired.

@@ -1,0 +1,242 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/spf13/cobra"
+)
+
+// fieldsOfFlags are the flags whose empty value removes a field, with the field's name in JSON.
+var fieldsOfFlags = [][2]string{
+	{"organization", "organization"}, {"unit", "organizational_unit"}, {"city", "locality"}, {"state", "state"}, {"country", "country"},
+	{"host", "alternative_names"}, {"permit", "permitted_names"}, {"exclude", "excluded_names"}, {"policy", "policies"},
+	{"crl-url", "crl_urls"}, {"issuer-url", "issuer_urls"}, {"ocsp-url", "ocsp_urls"},
+}
+
+// emptied returns the fields whose flags were given an empty value.
+func emptied(c *cobra.Command) (fields []string) {
+	for _, pair := range fieldsOfFlags {
+		if f := c.Flags().Lookup(pair[0]); f != nil && f.Changed && slices.Contains([]string{"", "[]", `[""]`}, f.Value.String()) {
+			fields = append(fields, pair[1])
+		}
+	}
+	return fields
+}
+
+// pathLength is the value of --path-length.
+type pathLength struct{ to **int }
+
+func (pathLength) Type() string   { return "number" }
+func (pathLength) String() string { return "" }
+
+func (p pathLength) Set(text string) error {
+	n, err := strconv.Atoi(text)
+	if text == "none" {
+		n = issuing.NoLimit
+	} else if err != nil || n < 0 {
+		return errors.New("use a number, or \"none\" for no limit")
+	}
+	*p.to = &n
+	return nil
+}
+
+// termsFlags are the flags that all commands for certificates and requests have.
+func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms) {
+	f := c.Flags()
+	f.StringVar(use, "use", "", "what it is for: `ca`, tls, ocsp or code-signing")
+	f.StringSliceVar(hosts, "host", nil, "host `name` or IP address of a server; may be repeated")
+	f.Var(pathLength{&t.PathLength}, "path-length", "`number` of CA levels that may follow below a CA, or \"none\" for no limit")
+	f.StringSliceVar(&t.Permitted, "permit", nil, "`name` that a CA may certify: example.com, 10.0.0.0/8, email:example.com; may be repeated")
+	f.StringSliceVar(&t.Excluded, "exclude", nil, "`name` that a CA may not certify; may be repeated")
+	f.StringSliceVar(&t.Policies, "policy", nil, "`OID` of a certificate policy; may be repeated")
+	f.StringArrayVar(&t.CRLs, "crl-url", nil, "`URL` of the issuer's revocation list; may be repeated")
+	f.StringArrayVar(&t.IssuerURLs, "issuer-url", nil, "`URL` of the issuer's certificate; may be repeated")
+	f.StringArrayVar(&t.OCSPURLs, "ocsp-url", nil, "`URL` of an OCSP responder; may be repeated")
+}
+
+func wantedFlags(c *cobra.Command, w *issuing.Wanted) {
+	termsFlags(c, &w.Use, &w.Hosts, &w.Terms)
+	c.Flags().StringVar(&w.Name, "name", "", "`name` of the CA, server or publisher (CN)")
+	c.Flags().StringVar(&w.Organization, "organization", "", "`organization` (O)")
+	c.Flags().StringVar(&w.Unit, "unit", "", "`unit` of the organization (OU)")
+	c.Flags().StringVar(&w.Locality, "city", "", "`city` (L)")
+	c.Flags().StringVar(&w.State, "state", "", "`state` or province (ST)")
+	c.Flags().StringVar(&w.Country, "country", "", "`country`, two letters (C)")
+}
+
+// previewFlags are the flags of the commands that sign a certificate.
+func previewFlags(c *cobra.Command, dryRun *bool, planned *string) {
+	c.Flags().BoolVar(dryRun, "dry-run", false, "show the certificate, and sign nothing")
+	c.Flags().StringVar(planned, "planned", "", "sign only the certificate with this `digest` from --dry-run")
+}
+
+// withProposal completes the flags. For a first certificate, what they leave out is as the daemon proposes.
+func withProposal(c *cobra.Command, w issuing.Wanted, s issuing.Status) issuing.Wanted {
+	if w.Remove = emptied(c); len(s.Chain) > 0 {
+		return w
+	}
+	or := func(field, given, proposed string) string {
+		if slices.Contains(w.Remove, field) {
+			return ""
+		}
+		return cmp.Or(given, proposed)
+	}
+	next := s.Next
+	w.Use, w.Name = cmp.Or(w.Use, next.Use), cmp.Or(w.Name, next.Name)
+	w.Organization, w.Unit = or("organization", w.Organization, next.Organization), or("organizational_unit", w.Unit, next.Unit)
+	w.Locality, w.State, w.Country = or("locality", w.Locality, next.Locality), or("state", w.State, next.State), or("country", w.Country, next.Country)
+	return w
+}
+
+func (a *app) keysCertify() *cobra.Command {
+	var o issuing.Order
+	var replace, dryRun, keepSerial, newSerial bool
+	c := &cobra.Command{
+		Use:   "certify SLOT KEY",
+		Short: "Create or renew the certificate of a key",
+		Long: `Create a certificate for a key on this node: self-signed, for a root CA, or with --ca signed by a CA key
+on this node. --dry-run shows it without signing.
+
+To renew it, use --replace. The subject, the issuer and all extensions stay unless you change them. An
+empty value, such as --unit "", removes a field.`,
+		Example: "  keyferry keys certify RootCA root-2026 --name \"Example Root CA\" --country DE\n  keyferry keys certify IssuingCA issuing-2026 --name \"Example Issuing CA\" --ca root-2026 --ca-slot RootCA\n  keyferry keys certify web tls --use tls --host www.example.com --ca issuing-2026 --ca-slot IssuingCA\n  keyferry keys certify RootCA root-2026 --replace --dry-run",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			before, err := a.certificateOf(c.Context(), args)
+			if err != nil {
+				return err
+			}
+			if len(before.Chain) > 0 {
+				if !replace {
+					return fmt.Errorf("the key already has a certificate, valid until %s: add --replace to renew it", before.Chain[0].Until.Format("2006-01-02"))
+				}
+				o.Replaces = before.Chain[0].SHA256
+			}
+			if o.IssuerSlot != "" && o.IssuerKey == "" {
+				return errors.New("--ca-slot needs --ca, which names the CA key in that slot")
+			}
+			if o.Wanted = withProposal(c, o.Wanted, before); keepSerial {
+				o.Serial = issuing.KeepSerial
+			} else if newSerial {
+				o.Serial = issuing.NewSerial
+			}
+			path := keyPath(args[0], args[1]) + "/certificate"
+			if dryRun {
+				return a.showPlan(post[issuing.Plan](c.Context(), a.client(), path+"/preview", o))
+			}
+			made, err := post[issuing.Certified](c.Context(), a.client(), path, o)
+			if err != nil || a.format == "json" {
+				return a.show(made, err, nil)
+			}
+			defer a.remark(made.Remarks)
+			return a.showCertificate(made.Status, nil)
+		},
+	}
+	wantedFlags(c, &o.Wanted)
+	previewFlags(c, &dryRun, &o.Planned)
+	c.Flags().IntVar(&o.Days, "days", 0, "`days` for which it is valid")
+	c.Flags().StringVar(&o.IssuerKey, "ca", "", "CA `key` that signs it; in a renewal by default the same as before")
+	c.Flags().StringVar(&o.IssuerSlot, "ca-slot", "", "`slot` of the CA key, if it is another one")
+	c.Flags().BoolVar(&o.SelfSigned, "self-signed", false, "replace a certificate that a CA has signed by a self-signed one")
+	c.Flags().BoolVar(&replace, "replace", false, "replace the current certificate")
+	c.Flags().BoolVar(&keepSerial, "keep-serial", false, "keep the serial number of a CA, because issued certificates name it")
+	c.Flags().BoolVar(&newSerial, "new-serial", false, "use a new serial number, even if issued certificates name the current one")
+	c.MarkFlagsMutuallyExclusive("keep-serial", "new-serial")
+	return a.dataFlag(c)
+}
+
+func (a *app) keysRequest() *cobra.Command {
+	var w issuing.Wanted
+	c := &cobra.Command{
+		Use:   "request SLOT KEY",
+		Short: "Create a certificate request for another CA",
+		Long: `Create a certificate request (PKCS #10, PEM) that another CA signs. Then use "keyferry keys
+import-certificate". If the key has a certificate, the request has its subject and extensions.`,
+		Example: "  keyferry keys request web tls --use tls --host www.example.com >www.csr",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			before, err := a.certificateOf(c.Context(), args)
+			if err != nil {
+				return err
+			}
+			made, err := post[map[string]string](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/request", withProposal(c, w, before))
+			if err == nil {
+				_, err = io.WriteString(a.out, made["request"])
+			}
+			return err
+		},
+	}
+	wantedFlags(c, &w)
+	return c
+}
+
+func (a *app) keysSignRequest() *cobra.Command {
+	var s issuing.Signing
+	var dryRun bool
+	c := &cobra.Command{
+		Use:   "sign-request SLOT KEY FILE",
+		Short: "Sign a certificate request with a CA key",
+		Long: `Sign a certificate request with a CA key on this node, for a key in another HSM or on another node. The
+certificate and its chain are written to standard output. Use - to read standard input.
+
+The subject and the key identifier are those of the request. Without --use and --host, the request also
+decides these, and may get a CA certificate: look at a request from someone else with --dry-run first.`,
+		Example: "  keyferry keys sign-request RootCA root-2026 issuing.csr --use ca --dry-run\n  keyferry keys sign-request RootCA root-2026 issuing.csr --use ca --permit example.com >issuing.pem",
+		Args:    cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if s.Request, err = readCertificateFile(args[2]); err != nil {
+				return err
+			}
+			s.Remove = emptied(c)
+			path := keyPath(args[0], args[1]) + "/certificate/sign"
+			if dryRun {
+				return a.showPlan(post[issuing.Plan](c.Context(), a.client(), path+"/preview", s))
+			}
+			made, err := post[issuing.Signed](c.Context(), a.client(), path, s)
+			if err != nil || a.format == "json" {
+				return a.show(made, err, nil)
+			}
+			fmt.Fprintf(a.err, "Signed a certificate for %s (use: %s), valid until %s.\n", printable(made.Plan.Subject), made.Plan.Use, made.Plan.Until.Format("2006-01-02"))
+			a.remark(made.Plan.Remarks)
+			_, err = io.WriteString(a.out, made.Chain)
+			return err
+		},
+	}
+	termsFlags(c, &s.Use, &s.Hosts, &s.Terms)
+	previewFlags(c, &dryRun, &s.Planned)
+	c.Flags().IntVar(&s.Days, "days", 0, "`days` for which the certificate is valid")
+	return a.dataFlag(c)
+}
+
+func (a *app) showPlan(p issuing.Plan, err error) error {
+	return a.show(p, err, func(row func(...any)) {
+		for _, part := range p.Parts {
+			row(part.Name, part)
+		}
+		row("Valid until", p.Until.Format("2006-01-02 15:04 UTC"))
+		for _, text := range p.Warnings {
+			row("Warning", text)
+		}
+		for _, text := range p.Notes {
+			row("Note", text)
+		}
+		row("Digest", p.Digest)
+		row("Result", "nothing was signed")
+	})
+}
+
+// remark writes what to know about a certificate to standard error.
+func (a *app) remark(r issuing.Remarks) {
+	for _, text := range r.Warnings {
+		fmt.Fprintln(a.err, "Warning:", printable(text))
+	}
+	for _, text := range r.Notes {
+		fmt.Fprintln(a.err, "Note:", printable(text))
+	}
+}

@@ -1,0 +1,169 @@
+package issuing
+
+import (
+	"bytes"
+	"crypto"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+const clockSlack = 5 * time.Minute // certificates are valid from a little before now, since clocks differ
+
+// noEnd is the end of a certificate that does not expire (RFC 5280, section 4.1.2.5).
+var noEnd = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
+
+// A draft is a complete certificate that is not signed yet. Previews, approvals and the signature all come from it.
+type draft struct {
+	cert *certs.Certificate
+	old  *certs.Certificate // that it renews, or nil
+
+	by     held // the key that signs
+	self   bool // that is the certificate's own key
+	signer crypto.Signer
+
+	days       int
+	capped     bool // it ends with its issuer, before those days are over
+	keptSerial bool
+
+	notes, warnings []string
+}
+
+func (d *draft) note(format string, args ...any) {
+	d.notes = append(d.notes, fmt.Sprintf(format, args...))
+}
+
+func (d *draft) warn(format string, args ...any) {
+	d.warnings = append(d.warnings, fmt.Sprintf(format, args...))
+}
+
+// blank returns an unsigned certificate that says nothing about a key yet.
+func blank(subject certs.Name, publicKey []byte) *certs.Certificate {
+	return &certs.Certificate{Version: 3, Subject: subject, PublicKey: publicKey}
+}
+
+// contents returns what the next certificate or request of a key says about it: the current certificate with the changes in w.
+func (h held) contents(w Wanted, pathLength int) (c, old *certs.Certificate, err error) {
+	c, was := blank(nil, h.key.Public), ""
+	if len(h.chain) > 0 {
+		old = h.chain[0]
+		c, was = old.Successor(), useOf(old)
+	}
+	if err := w.edit(c, was, pathLength); err != nil {
+		return nil, nil, err
+	}
+	name, hosts := c.Subject.CommonName(), certs.Hosts.Get(c.Extensions)
+	switch {
+	case old != nil && bytes.Equal(c.Subject, old.Subject):
+	case useOf(c) == ForTLS && len(hosts) > 0 && (name == "" || old == nil && name == h.proposedName()): // CAs reject a name that is no host
+		c.Subject = c.Subject.With(certs.CommonName, clipped(hosts[0], maxCommonName))
+	case name == "" && (old == nil || old.Subject.CommonName() != "" || c.Subject.Empty()):
+		return nil, nil, fieldError{"common_name", invalid("enter a name")}
+	}
+	return c, old, nil
+}
+
+func (h held) proposedName() string { return clipped(hsm.Shown(h.key.Label), maxCommonName) }
+
+// next proposes what a certificate contains: the same as the one before, or the subject that was written to the token.
+func (h held) next() Wanted {
+	if len(h.chain) > 0 {
+		return wantedBy(h.chain[0])
+	}
+	w := wantedIn(h.key.PublicStored.Subject)
+	if w.Name == "" {
+		w = Wanted{Name: h.proposedName()}
+	}
+	w.Use = ForCA
+	return w
+}
+
+// issuer returns the certificate of the key that signs.
+func (d *draft) issuer() *certs.Certificate {
+	if d.self {
+		return d.cert
+	}
+	return d.by.chain[0]
+}
+
+// sameIssuer reports whether the draft renews a certificate that the same key signed under the same name.
+func (d *draft) sameIssuer() bool {
+	if d.self {
+		return d.old != nil && d.old.SelfSigned() && d.old.Issuer.Equal(d.cert.Subject)
+	}
+	return d.old != nil && issuedBy(d.old, d.issuer())
+}
+
+// complete adds what the issuer decides, and checks the result against the issuer's limits.
+func (d *draft) complete(w Wanted, now time.Time) (err error) {
+	c := d.cert
+	if d.signer, err = keyforms.CertificateSigner(d.by.token, d.by.key); err != nil {
+		return err
+	}
+	if d.days, err = w.lifetime(useOf(c), d.old); err != nil {
+		return err
+	}
+	now = now.UTC().Truncate(time.Second)
+	c.NotBefore, c.NotAfter = now.Add(-clockSlack), slices.MinFunc([]time.Time{now.AddDate(0, 0, d.days), noEnd}, time.Time.Compare)
+	if !d.keptSerial {
+		c.Serial = identity.SerialNumber()
+	}
+	like := d.issuer().Algorithm // a CA that uses RSA-PSS continues to
+	if !d.self && !d.issuer().SelfIssued() {
+		like = nil // another key made that signature
+	}
+	if d.sameIssuer() {
+		like = d.old.Algorithm
+	} else {
+		c.Issuer = d.issuer().Subject
+	}
+	if c.Algorithm, err = certs.ChooseAlgorithm(d.issuer().PublicKey, like); err != nil {
+		return acts.Refuse("the key %s cannot sign certificates: %v", d.by.key.Name(), err)
+	}
+	d.nameAuthority()
+	if d.self {
+		return nil
+	}
+	return d.checkLimits(w, now)
+}
+
+// nameAuthority makes the authority key identifier refer to the issuer's current certificate, in the form that it had.
+func (d *draft) nameAuthority() {
+	c, issuer := d.cert, d.issuer()
+	a, id := c.Extensions.Authority(), issuer.Extensions.KeyID()
+	switch {
+	case d.sameIssuer() && a.Matches(issuer):
+		return
+	case d.sameIssuer():
+		if len(a.KeyID) > 0 && len(id) > 0 {
+			a.KeyID = id
+		}
+		if a.Serial != nil || a.Issuer != nil {
+			a.Issuer, a.Serial = issuer.Issuer, issuer.Serial
+		}
+	case len(id) == 0 || d.self && !c.Extensions.Has(certs.AuthorityKeyID):
+		c.Extensions = c.Extensions.Without(certs.AuthorityKeyID)
+		return
+	default:
+		a = certs.Authority{KeyID: id}
+	}
+	c.Extensions = c.Extensions.With(a.Extension())
+}
+
+// sign returns the certificate with the chain of its issuer.
+func (d *draft) sign() ([]*certs.Certificate, error) {
+	c, err := d.cert.Sign(d.signer, d.issuer().PublicKey)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("the certificate was not signed: %w", err)
+	case d.self:
+		return []*certs.Certificate{c}, nil
+	}
+	return append([]*certs.Certificate{c}, d.by.chain...), nil
+}

@@ -1,0 +1,100 @@
+package issuing
+
+import (
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// checkLimits holds a draft to what the CAs above it allow. It refuses a certificate that programs would reject, and warns
+// where a part of it has no effect.
+func (d *draft) checkLimits(w Wanted, now time.Time) error {
+	ca, name := d.issuer(), d.by.key.Name()
+	switch usage, limited := ca.Extensions.KeyUsage(); {
+	case now.After(ca.NotAfter):
+		return acts.Refuse("the certificate of the CA key %s expired on %s: renew it first", name, day(ca.NotAfter))
+	case limited && usage&certs.CertSign == 0:
+		return acts.Refuse("the key usage in the certificate of the CA key %s does not allow signing certificates: choose another CA key", name)
+	}
+	if d.capped = d.cert.NotAfter.After(ca.NotAfter); d.capped {
+		d.cert.NotAfter = ca.NotAfter
+		d.note("The certificate is valid for less than %s, because that of its issuer ends on %s.", acts.Plural(d.days, "day"), day(ca.NotAfter))
+	}
+	if d.by.missing != "" {
+		d.warn("The certificate of %s is not on the token, so its limits were not checked.", d.by.missing)
+	}
+	between := 0 // CAs between the draft and ca that count towards a path length
+	for _, ca := range d.by.chain {
+		if ca.NotAfter.Before(d.cert.NotAfter) {
+			d.warn("The certificate of %s ends earlier, on %s. Without its renewal, programs reject this certificate from then on.", ca.Subject, day(ca.NotAfter))
+		}
+		if err := d.checkPathLength(w, ca, between); err != nil {
+			return err
+		}
+		if err := d.checkConstraints(ca); err != nil {
+			return err
+		}
+		if !ca.SelfIssued() {
+			between++
+		}
+	}
+	return nil
+}
+
+func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) error {
+	limit, own := ca.Extensions.PathLength(), d.cert.Extensions.PathLength()
+	if d.cert.IsCA() && !d.cert.SelfIssued() {
+		between++
+	}
+	switch left := limit - between; {
+	case limit == NoLimit:
+	case left < 0 && d.cert.IsCA():
+		return acts.Refuse("the CA key %s may not certify other CAs, because the certificate of %s has the path length %d: choose another CA key, or renew that certificate with a longer path length", d.by.key.Name(), ca.Subject, limit)
+	case left < 0:
+		return acts.Refuse("the CA key %s is too far below %s, whose certificate has the path length %d: programs would reject what it signs", d.by.key.Name(), ca.Subject, limit)
+	case !d.cert.IsCA() || own != NoLimit && own <= left:
+	case w.PathLength != nil && (d.old == nil || d.old.Extensions.PathLength() != own):
+		return fieldError{"path_length", invalid("the path length can be at most %d, because the certificate of %s has the path length %d", left, ca.Subject, limit)}
+	default:
+		d.warn("The path length is in effect %d, because the certificate of %s has the path length %d.", left, ca.Subject, limit)
+	}
+	return nil
+}
+
+func (d *draft) checkConstraints(ca *certs.Certificate) error {
+	excess := d.cert.Exceeds(ca)
+	if len(excess.Outside) > 0 && !(d.cert.IsCA() && d.cert.SelfIssued()) {
+		return fieldError{"alternative_names", invalid("the name constraints of %s do not allow %s, so programs would reject the certificate: change the names, or choose another CA key", ca.Subject, some(excess.Outside))}
+	}
+	if len(excess.Unchecked) > 0 {
+		d.warn("Keyferry cannot compare %s with the name constraints of %s. Programs may reject the certificate.", some(excess.Unchecked), ca.Subject)
+	}
+	if len(excess.Wider) > 0 {
+		d.warn("The certificate permits %s, but the name constraints of %s still apply and do not allow all of that.", some(excess.Wider), ca.Subject)
+	}
+	if ids := d.cert.PoliciesOutside(ca); len(ids) > 0 {
+		d.warn("The certificate of %s does not have the policy %s. Programs that require it may reject this certificate.", ca.Subject, some(ids))
+	}
+	var purposes []string
+	for _, id := range d.cert.PurposesOutside(ca) {
+		purposes = append(purposes, certs.PurposeName(id))
+	}
+	if len(purposes) > 0 && len(purposes) == len(d.cert.Extensions.Purposes()) {
+		return fieldError{"use", invalid("the extended key usage of %s does not allow %s, so programs would reject the certificate: choose another use or another CA key", ca.Subject, some(purposes))}
+	}
+	if len(purposes) > 0 {
+		d.warn("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(purposes))
+	}
+	return nil
+}
+
+// some lists the first few of many.
+func some(list []string) string {
+	const most = 5
+	if len(list) > most {
+		return strings.Join(list[:most], ", ") + " and " + acts.Plural(len(list)-most, "other")
+	}
+	return strings.Join(list, ", ")
+}

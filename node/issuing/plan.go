@@ -1,0 +1,165 @@
+package issuing
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// A Plan shows a certificate before it is signed.
+type Plan struct {
+	Digest  string    `json:"digest"` // of the signing key and all content except a new serial number and the start time
+	Use     string    `json:"use"`
+	Subject string    `json:"subject"`
+	Until   time.Time `json:"not_after"`
+	Renews  bool      `json:"renews"`
+	Parts   []Part    `json:"parts"`
+	Remarks
+}
+
+// Remarks are what to know about a certificate.
+type Remarks struct {
+	Notes    []string `json:"notes,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// A Part is one part of a certificate as people read it.
+type Part struct {
+	Name     string   `json:"name"`
+	Values   []string `json:"values"` // none: a renewal removes it
+	Critical bool     `json:"critical,omitempty"`
+	Changed  bool     `json:"changed,omitempty"` // by a renewal
+	Before   []string `json:"before,omitempty"`  // where it is changed; none: it is new
+}
+
+// String returns the values, and those that they replace.
+func (p Part) String() string {
+	text := cmp.Or(strings.Join(p.Values, ", "), "none")
+	if p.Critical {
+		text += " (critical)"
+	}
+	if p.Changed {
+		text += " (before: " + cmp.Or(strings.Join(p.Before, ", "), "none") + ")"
+	}
+	return text
+}
+
+// partsOf describes what a certificate says about its key: the names first, since the audit log may keep only the beginning.
+func partsOf(c *certs.Certificate) []Part {
+	kind := "not a CA"
+	if c.IsCA() {
+		kind = "CA: can certify other keys"
+	}
+	parts := []Part{{Name: "Subject", Values: []string{cmp.Or(c.Subject.String(), "empty")}}, {Name: "Type", Values: []string{kind}}}
+	for _, f := range c.Describe() {
+		at := len(parts)
+		if f.Name == certs.ExtensionName(certs.AlternativeNames) {
+			at = 1
+		}
+		parts = slices.Insert(parts, at, Part{Name: f.Name, Values: f.Values, Critical: f.Critical})
+	}
+	return append(parts, Part{Name: "Public key", Values: certs.DescribeKey(c.PublicKey)})
+}
+
+// compared marks what differs from an old certificate, and adds what only that has.
+func compared(parts, old []Part) []Part {
+	for i, p := range parts {
+		var before Part
+		if at := slices.IndexFunc(old, func(o Part) bool { return o.Name == p.Name }); at >= 0 {
+			before = old[at]
+			old = slices.Delete(old, at, at+1)
+		}
+		if !slices.Equal(p.Values, before.Values) || p.Critical != before.Critical {
+			parts[i].Changed, parts[i].Before = true, before.Values
+		}
+	}
+	for _, o := range old {
+		parts = append(parts, Part{Name: o.Name, Values: []string{}, Changed: true, Before: o.Values})
+	}
+	return parts
+}
+
+// described returns the parts of a certificate with those that its issuer adds.
+func described(c *certs.Certificate, self bool, validity, serial string) []Part {
+	issuer := c.Issuer.String()
+	if self {
+		issuer = "itself (self-signed)"
+	}
+	parts := partsOf(c)
+	at := 1 + slices.IndexFunc(parts, func(p Part) bool { return p.Name == "Type" })
+	parts = slices.Insert(parts, at, Part{Name: "Validity", Values: []string{validity}}, Part{Name: "Issuer", Values: []string{issuer}})
+	return append(parts, Part{Name: "Serial number", Values: []string{serial}}, Part{Name: "Signature algorithm", Values: []string{certs.AlgorithmName(c.Algorithm)}})
+}
+
+// plan describes the draft. Nothing in its parts depends on the time, so that an approval holds the next day.
+func (d *draft) plan() Plan {
+	c := d.cert
+	validity, serial := acts.Plural(d.days, "day")+" from signing", "new and random"
+	if d.capped || c.NotAfter.Equal(noEnd) {
+		validity = "until " + minute(c.NotAfter)
+	}
+	if d.keptSerial {
+		serial = c.Serial.Text(16)
+	}
+	parts := described(c, d.self, validity, serial)
+	if d.old != nil {
+		parts = compared(parts, described(d.old, d.old.SelfSigned(), "until "+minute(d.old.NotAfter), d.old.Serial.Text(16)))
+	}
+	key := keyforms.Fingerprint(d.by.key)
+	parts = append(parts, Part{Name: "Signed with", Values: []string{fmt.Sprintf("key %q in slot %q", hsm.Shown(cmp.Or(d.by.key.Label, d.by.key.Alias)), d.by.slot), "fingerprint " + key}})
+	digest := sha256.Sum256(fmt.Appendf(nil, "%x %q %q %q %q", c.Content(), validity, serial, d.by.slot, key))
+	return Plan{fmt.Sprintf("%x", digest), useOf(c), c.Subject.String(), c.NotAfter, d.old != nil, parts, Remarks{d.notes, d.warnings}}
+}
+
+func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+
+// act returns the act that signs the draft. planned is the digest of the plan that its author saw, or "".
+func (d *draft) act(actor cluster.Actor, about, planned string) (acts.Act, error) {
+	p := d.plan()
+	if planned != "" && planned != p.Digest {
+		return acts.Act{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the certificate would differ from its preview, because the input or the issuer's certificate has changed. Preview it again"})
+	}
+	parts := p.Parts
+	for _, w := range p.Warnings {
+		parts = append(parts, Part{Name: "Warning", Values: []string{w}})
+	}
+	return acts.Act{Actor: actor, Name: "certificate.issue", Unabridged: true, Detail: detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}})),
+		Outcome: fmt.Sprintf("serial number %x, valid from %s until %s", d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))}, nil
+}
+
+// separator is between the parts in the detail of an act. No value can imitate it.
+const separator = " | "
+
+// detail writes the parts as one line, which approvers read and their approval covers.
+func detail(about string, parts []Part) string {
+	texts := []string{about}
+	for _, p := range parts {
+		texts = append(texts, p.Name+": "+p.String())
+	}
+	for i := range texts {
+		texts[i] = strings.ReplaceAll(texts[i], "|", `\7c`)
+	}
+	return strings.Join(texts, separator)
+}
+
+// PartsIn splits the detail of an act that signs a certificate or a request. Other acts have no parts.
+func PartsIn(act, detail string) (about string, parts []Part) {
+	if act != "certificate.issue" && act != "certificate.request" {
+		return detail, nil
+	}
+	texts := strings.Split(detail, separator)
+	for _, text := range texts[1:] {
+		name, value, _ := strings.Cut(text, ": ")
+		parts = append(parts, Part{Name: name, Values: []string{value}})
+	}
+	return texts[0], parts
+}

@@ -1,0 +1,155 @@
+package webconf
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A CA key signs the request of another machine: read the request, choose what to issue, review, sign.
+
+type signView struct {
+	issuing.Status
+	Asked issuing.Asked
+	Uses  []issuing.Use
+}
+
+func newSignPage(st issuing.Status, asked issuing.Asked, f *form) page {
+	return page{Name: "certsign", Title: "Sign certificate request", Nav: "/coverage", Crumbs: certificateCrumbs(st), Form: f, Data: signView{st, asked, issuing.Uses}}
+}
+
+// readSignForm reads a form with a request as a file or as text, and leaves it there in PEM.
+func (c *call) readSignForm() (*form, issuing.Asked, error) {
+	r := c.Request()
+	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
+		return nil, issuing.Asked{}, invalid("the form data is malformed")
+	}
+	f := c.readForm("sign")
+	content, field := []byte(f.text("request")), "request"
+	if file, _, err := r.FormFile("file"); err == nil {
+		defer file.Close()
+		if len(content) > 0 {
+			f.fail("file", "Choose a file or paste the request, not both.")
+		}
+		if content, err = io.ReadAll(file); err != nil {
+			return nil, issuing.Asked{}, err
+		}
+		field = "file"
+	} else if len(content) == 0 {
+		f.fail("file", "Choose the file with the request, or paste its text.")
+	}
+	if strings.Contains(f.text("request"), "PRIVATE KEY") { // never on a page
+		f.Values.Del("request")
+	}
+	if !f.ok() {
+		return f, issuing.Asked{}, nil
+	}
+	asked, err := issuing.ReadRequest(content)
+	if err != nil {
+		return f, asked, f.blame(field, err)
+	}
+	f.Values.Set("request", asked.PEM)
+	return f, asked, nil
+}
+
+func signingOf(f *form) issuing.Signing {
+	w := wantedOf(f)
+	return issuing.Signing{Request: []byte(f.text("request")), Use: w.Use, Hosts: w.Hosts, Days: w.Days, Terms: w.Terms, Planned: f.text("planned")}
+}
+
+// signProposal is the form before the operator has chosen. A request cannot preselect a CA certificate.
+func signProposal(asked issuing.Asked) *form {
+	w := asked.Proposal
+	if w.Use == issuing.ForCA || w.Use == issuing.ForTLS && len(w.Hosts) == 0 {
+		w.Use = ""
+	}
+	f := wantedForm("sign", w)
+	f.Values.Set("request", asked.PEM)
+	return f
+}
+
+func (c *call) showSign(asked issuing.Asked, f *form) error {
+	slot, fp := c.theKey()
+	st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
+	if err != nil {
+		return err
+	}
+	return c.show(newSignPage(st, asked, f))
+}
+
+// signAgain shows the operator's choices with what was wrong.
+func (c *call) signAgain(asked issuing.Asked, f *form, err error) error {
+	if !f.outdated(err) {
+		if err := f.blame(issuing.Field(err), err); err != nil {
+			return err
+		}
+	}
+	return c.showSign(asked, f.filledFrom(signProposal(asked)))
+}
+
+// previewSigning shows a request with the choices for it, and then the certificate that they give.
+func previewSigning(c *call) error {
+	f, asked, err := c.readSignForm()
+	switch {
+	case err != nil:
+		return err
+	case !f.ok():
+		return showCertify(c, f)
+	case f.Values.Has("change"):
+		return c.showSign(asked, f)
+	case !f.Values.Has("use") && !f.Values.Has("days"): // only the request so far
+		return c.showSign(asked, signProposal(asked))
+	case f.text("use") == "":
+		f.fail("use", "Choose what the certificate is for.")
+		return c.showSign(asked, f)
+	}
+	slot, fp := c.theKey()
+	plan, err := c.m.Issuing.PreviewSigning(c.Request().Context(), c.actor, slot, fp, signingOf(f))
+	if err != nil {
+		return c.signAgain(asked, f, err)
+	}
+	st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
+	if err != nil {
+		return err
+	}
+	return c.show(newPreviewPage(st, plan, f, paths.Certificate(slot, fp)+"/sign"))
+}
+
+// signRequest signs in one step, and shows the result.
+func signRequest(c *call) error {
+	f, asked, err := c.readSignForm()
+	switch {
+	case err != nil:
+		return err
+	case !f.ok():
+		return showCertify(c, f)
+	case f.text("use") == "" && asked.Proposal.Use == issuing.ForCA:
+		f = signProposal(asked)
+		f.status = http.StatusUnprocessableEntity
+		f.fail("use", "Nothing was signed: the request asks for a CA certificate. Choose what to issue.")
+		return c.showSign(asked, f)
+	}
+	slot, fp := c.theKey()
+	signed, err := c.m.Issuing.SignRequest(c.Request().Context(), c.actor, slot, fp, signingOf(f))
+	if err != nil {
+		return c.signAgain(asked, f, err)
+	}
+	st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
+	if err != nil {
+		return err
+	}
+	return c.show(newSignedPage(st, signed))
+}
+
+type signedView struct {
+	issuing.Status
+	Signed issuing.Signed
+}
+
+func newSignedPage(st issuing.Status, signed issuing.Signed) page {
+	return page{Name: "certsigned", Title: "Signed certificate", Nav: "/coverage", Crumbs: certificateCrumbs(st), Data: signedView{st, signed}}
+}
