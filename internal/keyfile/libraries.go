@@ -1,6 +1,7 @@
 package keyfile
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
@@ -13,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/go-jose/go-jose/v4"
+	"golang.org/x/crypto/cryptobyte"
 	"golang.org/x/crypto/ssh"
 )
 
@@ -21,44 +23,60 @@ import (
 const openSSHLabel = "OPENSSH PRIVATE KEY"
 
 func (f *file) openSSH(content []byte) (*Key, error) {
+	if err := f.checkSSH(content); err != nil {
+		return nil, err
+	}
 	text := pem.EncodeToMemory(&pem.Block{Type: openSSHLabel, Bytes: content})
 	defer clear(text)
 	key, err := ssh.ParseRawPrivateKey(text)
-	if locked, ok := errors.AsType[*ssh.PassphraseMissingError](err); ok {
-		if public := locked.PublicKey; public != nil && public.Type() != ssh.KeyAlgoRSA && !strings.HasPrefix(public.Type(), "ecdsa-") {
-			return nil, otherType(sshType(public.Type()))
-		}
-		err = f.passwords.unlock("the key", func(p password) (bool, error) {
+	if _, locked := errors.AsType[*ssh.PassphraseMissingError](err); locked {
+		err := f.passwords.unlock("the key", func(p password) (bool, error) {
 			if len(p.octets[0]) == 0 { // OpenSSH does not encrypt with an empty one
 				return false, nil
 			}
-			key, err = ssh.ParseRawPrivateKeyWithPassphrase(text, p.octets[0]) // it limits the rounds
-			if errors.Is(err, x509.IncorrectPasswordError) {
-				return false, nil
-			} else if err != nil {
-				return false, f.convertOpenSSH(unreadableSSH(err))
-			}
-			return true, nil
+			key, err = ssh.ParseRawPrivateKeyWithPassphrase(text, p.octets[0])
+			return !errors.Is(err, x509.IncorrectPasswordError), nil
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	if err != nil { // also for AEAD ciphers, whose tag the library takes for trailing data
-		return nil, f.convertOpenSSH(unreadableSSH(err))
+	if err != nil {
+		return nil, errKey
 	}
 	return f.fromLibrary(key)
 }
 
-func unreadableSSH(err error) error {
-	return unsupported(fmt.Sprintf("the OpenSSH key is damaged, or its type or cipher is not supported (%s)", printable(err.Error())))
-}
-
-func sshType(name string) string {
-	if name == ssh.KeyAlgoED25519 {
-		return "Ed25519"
+// checkSSH names what the library does not read, from the part of the file that is not encrypted.
+func (f *file) checkSSH(content []byte) error {
+	const bcryptWork = 50_000 // of one round; this allows fewer than the library does
+	in := cryptobyte.String(bytes.TrimPrefix(content, []byte("openssh-key-v1\x00")))
+	field := func(from *cryptobyte.String) (s cryptobyte.String) {
+		var n uint32
+		if from.ReadUint32(&n) {
+			from.ReadBytes((*[]byte)(&s), int(n))
+		}
+		return s
 	}
-	return printable(name)
+	cipher, _, options := string(field(&in)), field(&in), field(&in)
+	in.Skip(4) // the number of keys
+	public := field(&in)
+	var rounds uint32
+	field(&options) // the salt
+	options.ReadUint32(&rounds)
+	switch kind := string(field(&public)); {
+	case kind == "":
+		return errKey
+	case kind == ssh.KeyAlgoED25519:
+		return otherType("Ed25519")
+	case kind == "ssh-dss":
+		return otherType("DSA")
+	case kind != ssh.KeyAlgoRSA && !strings.HasPrefix(kind, "ecdsa-"):
+		return otherType(fmt.Sprintf("%.64q", kind))
+	case cipher != "none" && cipher != "aes256-ctr" && cipher != "aes256-cbc":
+		return f.convertOpenSSH(unsupported(fmt.Sprintf("the OpenSSH cipher %.64q is not supported", cipher)))
+	}
+	return f.convertOpenSSH(f.work.spend(int64(rounds) * bcryptWork))
 }
 
 // scanJWK reads a JSON Web Key or a set of them (RFC 7517).
@@ -101,10 +119,10 @@ func (f *file) scanJWK(text []byte) error {
 func (f *file) fromLibrary(key crypto.PrivateKey) (*Key, error) {
 	switch key.(type) {
 	case *rsa.PrivateKey, *ecdsa.PrivateKey:
-	case ed25519.PrivateKey, *ed25519.PrivateKey:
+	case ed25519.PrivateKey:
 		return nil, otherType("Ed25519")
 	default:
-		return nil, otherType(fmt.Sprintf("%T", key))
+		return nil, errKey
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {

@@ -88,11 +88,14 @@ func newPBES2(l items, data []byte) (sealed, error) {
 	if fixed, ok := pbes2Suites[oid]; ok {
 		s.suite = fixed
 	} else if key, ok := gcmKeySizes[oid]; ok {
-		tag := cmp.Or(params.at(1).count(), 12)
+		tag := 16 // RustCrypto writes only the nonce
+		if iv.tag == tagSequence {
+			tag, iv = cmp.Or(params.at(1).count(), 12), params.at(0)
+		}
 		if tag < 12 || tag > 16 {
 			return s, errParameters
 		}
-		s.suite, iv = aesGCM(key, tag), params.at(0)
+		s.suite = aesGCM(key, tag)
 	} else if oid == oidRC2 {
 		version := params.at(0).count()
 		bits := cmp.Or(rc2Versions[version], version)

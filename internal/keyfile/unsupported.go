@@ -19,8 +19,15 @@ func unknown(what, oid string) error {
 	if oid == "" {
 		return errParameters
 	}
-	return unsupported(fmt.Sprintf("the %s %s is not supported", what, nameOf(oid)))
+	cause := fmt.Sprintf("the %s %s is not supported", what, nameOf(oid))
+	if notInOpenSSL.MatchString(cause) {
+		return errors.New(cause + ": export the key again with AES, from the program that wrote the file")
+	}
+	return unsupported(cause)
 }
+
+// notInOpenSSL are the algorithms that common builds of OpenSSL lack, so that a conversion would fail.
+var notInOpenSSL = regexp.MustCompile(`GOST|IDEA|MD2|RC5`)
 
 // names has object identifiers, and arcs, of what is not supported.
 var names = map[string]string{

@@ -62,7 +62,7 @@ func TestBring(t *testing.T) {
 			t.Errorf("%s: %v", label, err)
 		}
 	}
-	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", carried("again", ec, ec)); err == nil || !strings.Contains(err.Error(), `already in slot "CA", with the label "ec"`) {
+	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", carried("ec", ec, ec)); err == nil || !strings.Contains(err.Error(), `already in slot "CA", with the label "ec"`) {
 		t.Errorf("the same key again: %v", err)
 	}
 	third, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
@@ -78,8 +78,8 @@ func TestBring(t *testing.T) {
 	}
 	changed := carried("changed", third, third)
 	changed.Blob[3] ^= 1
-	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", changed); err == nil {
-		t.Error("a key that was changed on the way was imported")
+	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", changed); err == nil || !strings.Contains(err.Error(), "did not accept this EC P-384 key") {
+		t.Errorf("a key that was changed on the way: %v", err)
 	}
 	if o, err := token.Objects(t.Context(), 0, true); err != nil || len(o.Keys) != 3 || o.Loose != 0 {
 		t.Errorf("%d keys and %d incomplete objects are on the token, %v", len(o.Keys), o.Loose, err)
