@@ -39,15 +39,12 @@ func openBrowser(t testing.TB, caFile string) *tab {
 			t.Fatalf("certutil: %v\n%s", err, out)
 		}
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(hsmtest.Tool(t, "chromium")), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(filepath.Join(home, "profile")),
-		chromedp.Env("HOME="+home), chromedp.WindowSize(1280, 900), chromedp.ModifyCmdFunc(browsertest.KeepPriority),
-		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true))
+	options := browsertest.Options(hsmtest.Tool(t, "chromium"), filepath.Join(home, "profile"), chromedp.Env("HOME="+home), chromedp.WindowSize(1280, 900))
 	alloc, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
 	ctx, cancel := chromedp.NewContext(alloc)
 	t.Cleanup(cancel)
-	ctx, end := context.WithTimeout(ctx, 3*time.Minute)
+	ctx, end := context.WithTimeout(ctx, 10*time.Minute) // only against a hang: the steps have limits of their own
 	t.Cleanup(end)
 	if err := chromedp.Do(ctx); err != nil { // the browser lives as long as the context that starts it
 		t.Fatal(err)

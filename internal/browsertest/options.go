@@ -1,0 +1,25 @@
+package browsertest
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/chromedp/chromedp"
+)
+
+// unused are features of Chromium that cost processor time and that no test needs.
+var unused = []string{
+	"Translate", "BlinkGenPropertyTrees", // the defaults of chromedp, which this list replaces
+	"InitialWebUI", "PreloadTopChromeWebUI", "WebUIOmniboxPopup", "WebUIOmniboxAimPopup", // the toolbar, in a process of its own
+	"BackForwardCache", "RenderDocument", "SpareRendererForSitePerProcess", // a new frame or process for each page
+}
+
+// Options starts the Chromium at a path without a window, with its profile in a directory.
+func Options(path, profile string, more ...chromedp.ExecAllocatorOption) []chromedp.ExecAllocatorOption {
+	return slices.Concat(chromedp.DefaultExecAllocatorOptions[:], []chromedp.ExecAllocatorOption{
+		chromedp.ExecPath(path), chromedp.UserDataDir(profile), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.ModifyCmdFunc(KeepPriority),
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+		chromedp.Flag("disable-features", strings.Join(unused, ",")),
+		chromedp.Flag("js-flags", "--min-semi-space-size=64"), // MiB; axe creates much garbage
+	}, more)
+}
