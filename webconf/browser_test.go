@@ -41,10 +41,7 @@ func newChromium(t *testing.T) *chromium {
 	if testing.Short() {
 		t.Skip("a real browser is not for -short")
 	}
-	path := hsmtest.Tool(t, "chromium")
-	opts := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.IgnoreCertErrors, chromedp.UserDataDir(t.TempDir()),
-		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.ModifyCmdFunc(browsertest.KeepPriority))
+	opts := browsertest.Options(hsmtest.Tool(t, "chromium"), t.TempDir(), chromedp.IgnoreCertErrors)
 	alloc, stop := chromedp.NewExecAllocator(context.Background(), opts...)
 	t.Cleanup(stop)
 	ctx, cancel := chromedp.NewContext(alloc)
@@ -125,11 +122,13 @@ func (c *chromium) quiet(where string) {
 // itself. Without names of rules, all of them count.
 func (c *chromium) accessible(where string, rules ...string) {
 	c.t.Helper()
-	axe, err := os.ReadFile("../testdata/axe/axe.min.js")
-	if err != nil {
-		c.t.Fatal(err)
+	if !evaluate[bool](c, `"axe" in window`) {
+		axe, err := os.ReadFile("../testdata/axe/axe.min.js")
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		evaluate[chromedp.Void](c, string(axe)+"; undefined")
 	}
-	evaluate[chromedp.Void](c, string(axe)+"; undefined")
 	options, err := json.Marshal(struct {
 		Preload bool     `json:"preload"`
 		Types   []string `json:"resultTypes"`
@@ -174,31 +173,7 @@ func (c *chromium) screenshot(name string) {
 func TestPagesInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
-	pages := story(t, c)
-	for _, look := range []struct {
-		theme string
-		width int64
-	}{{"light", 1440}, {"dark", 1440}, {"light", 390}} {
-		c.theme(look.theme)
-		c.do(chromedp.EmulateViewport(look.width, 900))
-		for _, p := range pages {
-			where := fmt.Sprintf("%s-%s-%d", p.name, look.theme, look.width)
-			c.do(chromedp.Navigate(p.url), chromedp.WaitReady(chromedp.CSS("main")))
-			if p.act != nil {
-				p.act(c)
-			}
-			c.quiet(where)
-			c.narrow(where)
-			c.screenshot(where)
-			switch { // names are the same in all three, and colors on both widths
-			case look.theme == "dark":
-				c.accessible(where, "color-contrast")
-			case look.width > 390:
-				c.accessible(where)
-			}
-			c.quiet(where)
-		}
-	}
+	c.tour(story(t, c), threeLooks)
 }
 
 // A seen page has something done on it before it is looked at.
@@ -219,12 +194,8 @@ func story(t *testing.T, c *chromium) []seen {
 // firstSteps makes the first administrator in the browser, and looks at pages that have nothing to show.
 func firstSteps(t *testing.T, c *chromium, first *appliance) {
 	t.Helper()
-	for _, theme := range []string{"dark", "light"} {
-		c.theme(theme)
-		c.do(chromedp.EmulateViewport(1440, 900), chromedp.Navigate(first.site.URL+"/"), chromedp.WaitVisible(chromedp.ID("setup-code")))
-		c.screenshot("setup-" + theme + "-1440")
-		c.accessible("setup, " + theme)
-	}
+	c.do(chromedp.Navigate(first.site.URL+"/"), chromedp.WaitVisible(chromedp.ID("setup-code")))
+	c.check("setup", look{"dark", 1440, colorRules}, look{"light", 1440, allRules})
 	code, err := first.Accounts.NewFirstCode()
 	if err != nil {
 		t.Fatal(err)
@@ -346,12 +317,7 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 		}}
 	}
 	list := []seen{login(nodes[2], "preview", paths.Package(waiting)), login(nodes[1], "job-import", paths.Job(imported)), at(nodes[2], "slot-absent", "/slots/Timestamping")}
-	looked := false
 	list = append(list, seen{"coverage-live", nodes[0].site.URL + "/coverage?text=made", func(c *chromium) {
-		if looked {
-			return
-		}
-		looked = true
 		generate(c.t, nodes[0].application(c.t, "ManagementCA"), ecKey("made-while-looking"))
 		eventually(c.t, "the key shows up by itself", func() bool {
 			return evaluate[bool](c, `document.getElementById("live-table").innerText.includes("made-while-looking")`)

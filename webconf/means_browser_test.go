@@ -1,7 +1,6 @@
 package webconf
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -80,28 +79,4 @@ func TestLoginPagesInABrowser(t *testing.T) {
 	// The code that set it up is used; the next one is good already, and the browser goes on to where it was going.
 	c.do(chromedp.SendKeys(chromedp.ID("code-code"), codeAt(t, secret, time.Now().Add(30*time.Second))), chromedp.Submit(chromedp.ID("code-code")), chromedp.WaitVisible(chromedp.CSS("nav.side")))
 	c.quiet("log in with a one-time password")
-}
-
-// look looks at pages in both themes and at two widths.
-func (c *chromium) look(t *testing.T, pages []seen) {
-	t.Helper()
-	for _, look := range []struct {
-		theme string
-		width int64
-	}{{"light", 1280}, {"dark", 390}} {
-		c.theme(look.theme)
-		c.do(chromedp.EmulateViewport(look.width, 900))
-		for _, p := range pages {
-			where := fmt.Sprintf("%s-%s-%d", p.name, look.theme, look.width)
-			c.do(chromedp.Navigate(p.url), chromedp.WaitReady(chromedp.CSS("main")))
-			if p.act != nil {
-				p.act(c)
-			}
-			c.quiet(where)
-			c.narrow(where)
-			c.screenshot(where)
-			c.accessible(where)
-			c.quiet(where)
-		}
-	}
 }

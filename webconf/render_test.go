@@ -32,8 +32,8 @@ type drawnPage struct {
 }
 
 // everyPage is every page in every state: without anything, with one of each, with many, when much is
-// wrong, and with text that wants to be more than text.
-func everyPage() []drawnPage {
+// wrong, and with text that wants to be more than text. With names of states, it returns only those.
+func everyPage(only ...string) []drawnPage {
 	var list []drawnPage
 	for state, v := range map[string]*situation.Situation{
 		"empty":    plainSituation(1, 0, 0),
@@ -45,6 +45,9 @@ func everyPage() []drawnPage {
 		"together": together(plainSituation(3, 2, 3)),
 		"hostile":  withHostile(withCustody(degraded(withHistory(plainSituation(3, 1, 6), 6, evil)), evil), evil),
 	} {
+		if len(only) > 0 && !slices.Contains(only, state) {
+			continue
+		}
 		text := "text"
 		if state == "hostile" {
 			text = evil
@@ -406,7 +409,7 @@ func outsidePages(text string) []page {
 	return list
 }
 
-// TestEveryPage draws every page in every state and looks at the HTML as a strict reader would.
+// TestEveryPage draws every page in every state, looks at the HTML as a strict reader would, and compares its icons with the sprite.
 func TestEveryPage(t *testing.T) {
 	t.Parallel()
 	files, err := newStatic()
@@ -417,7 +420,7 @@ func TestEveryPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	drawn := map[string]int{}
+	drawn, icons := map[string]int{}, map[string]bool{}
 	for _, p := range everyPage() {
 		html, err := views.draw(p.page)
 		if err != nil {
@@ -425,6 +428,9 @@ func TestEveryPage(t *testing.T) {
 			continue
 		}
 		drawn[p.Name]++
+		for _, m := range iconUse.FindAllSubmatch(html, -1) {
+			icons[string(m[1])] = true
+		}
 		if p.Script != "" { // the one script that the page names is no complaint, and any other is one
 			html = bytes.Replace(html, []byte(`<script src="`+files.url(p.Script)+`" defer></script>`), nil, 1)
 		}
@@ -437,4 +443,5 @@ func TestEveryPage(t *testing.T) {
 			t.Errorf("template %s was drawn %d times", name, drawn[name])
 		}
 	}
+	checkIcons(t, icons)
 }

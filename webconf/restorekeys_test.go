@@ -215,25 +215,14 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 	}
 	c.do(chromedp.Navigate(a.site.URL+"/login"), chromedp.WaitVisible(chromedp.ID("login-name")), chromedp.SendKeys(chromedp.ID("login-name"), testAccount),
 		chromedp.SendKeys(chromedp.ID("login-password"), testPassword+"\r"), chromedp.WaitVisible(chromedp.ID("menu")))
-	for _, look := range []struct {
-		theme string
-		width int64
-	}{{"light", 1440}, {"dark", 1440}, {"light", 390}} {
-		c.theme(look.theme)
-		c.do(chromedp.EmulateViewport(look.width, 900))
-		for name, path := range map[string]string{"restore-keys": "/backups/keys", "restore-keys-preview": "/backups/keys/" + open.ID,
-			"backups": "/backups", "smart-cards": "/backups/cards", "drill": "/backups/drills", "drill-result": paths.Drill(a.State().Backup.Drills[0].ID)} {
-			where := name + "-" + look.theme + map[int64]string{1440: "-1440", 390: "-390"}[look.width]
-			c.do(chromedp.Navigate(a.site.URL+path), chromedp.WaitReady(chromedp.CSS("main")))
-			c.quiet(where)
-			c.narrow(where)
-			if over := evaluate[int](c, `Math.max(0, ...[...document.querySelectorAll(".table-wrap")].map(e => e.scrollWidth - e.clientWidth))`); over > 0 && path == "/backups" {
-				c.t.Errorf("%s: a table scrolls sideways by %d pixels", where, over)
-			}
-			c.screenshot(where)
-			if look.width > 390 {
-				c.accessible(where)
-			}
+	c.tour([]seen{
+		at(a, "restore-keys", "/backups/keys"), at(a, "restore-keys-preview", "/backups/keys/"+open.ID), at(a, "smart-cards", "/backups/cards"),
+		at(a, "drill", "/backups/drills"), at(a, "drill-result", paths.Drill(a.State().Backup.Drills[0].ID)), at(a, "backups", "/backups"),
+	}, threeLooks)
+	for _, l := range threeLooks { // still on the page of backups
+		c.use(l)
+		if over := evaluate[int](c, `Math.max(0, ...[...document.querySelectorAll(".table-wrap")].map(e => e.scrollWidth - e.clientWidth))`); over > 0 {
+			t.Errorf("backups, %d pixels wide: a table scrolls sideways by %d pixels", l.width, over)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package webconf
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -264,23 +263,8 @@ func TestStartInABrowser(t *testing.T) {
 	c := newChromium(t)
 	look := func(name string) {
 		t.Helper()
-		for _, l := range []struct {
-			theme string
-			width int64
-		}{{"light", 1280}, {"dark", 1280}, {"light", 420}} {
-			c.theme(l.theme)
-			c.do(chromedp.EmulateViewport(l.width, 900))
-			where := fmt.Sprintf("%s-%s-%d", name, l.theme, l.width)
-			c.do(chromedp.Evaluate[chromedp.Void](`document.querySelectorAll("main details").forEach(d => d.open = true)`))
-			if over := evaluate[int](c, `document.documentElement.scrollWidth - innerWidth`); over > 0 {
-				t.Errorf("%s: %d pixels too wide", where, over)
-			}
-			c.screenshot(where)
-			if l.width > 1000 { // the rules look at colors and meaning, which do not change with the width
-				c.accessible(where)
-			}
-			c.quiet(where)
-		}
+		c.unfold()
+		c.check(name, threeLooks...)
 	}
 	enter := func(a *appliance, n *node.Node, name string) {
 		code, err := n.Entrance().NewCode()

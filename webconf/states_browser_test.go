@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -20,7 +22,7 @@ import (
 func TestStatesInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
-	names, pages, policies := statesToSee(t)
+	states := statesToSee(t)
 	files, err := newStatic()
 	if err != nil {
 		t.Fatal(err)
@@ -32,42 +34,62 @@ func TestStatesInABrowser(t *testing.T) {
 		}
 		if f, ok := files.files[path.Base(r.URL.Path)]; ok {
 			w.Header().Set("Content-Type", f.kind)
+			w.Header().Set("Cache-Control", "max-age=3600")
 			w.Write(f.plain)
 			return
 		}
 		i, err := strconv.Atoi(path.Base(r.URL.Path))
-		if err != nil || i >= len(pages) {
+		if err != nil || i >= len(states) {
 			http.NotFound(w, r)
 			return
 		}
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", policies[i])
-		w.Write(pages[i])
+		w.Header().Set("Content-Security-Policy", policyOf(states[i].script))
+		w.Write(states[i].html)
 	}))
 	t.Cleanup(site.Close)
-	for turn, look := range []struct {
-		theme string
-		width int64
-	}{{"light", 1280}, {"dark", 390}} {
-		c.theme(look.theme)
-		c.do(chromedp.EmulateViewport(look.width, 900))
-		for i, name := range names {
-			if i%2 != turn {
-				continue
+	address := func(i int) string { return fmt.Sprintf("%s/%d", site.URL, i) }
+	for turn, look := range twoLooks {
+		plain := false // the browser shows a plain page
+		for i := turn; i < len(states); i += len(twoLooks) {
+			s := states[i]
+			if plain && s.plain {
+				c.replace(s.html)
+			} else {
+				c.do(chromedp.Navigate(address(i)), chromedp.WaitReady(chromedp.CSS("main")))
 			}
-			where := fmt.Sprintf("state-%s-%s-%d", name, look.theme, look.width)
-			c.do(chromedp.Navigate(fmt.Sprintf("%s/%d", site.URL, i)), chromedp.WaitReady(chromedp.CSS("main")), chromedp.Evaluate[chromedp.Void](`document.querySelectorAll("main details").forEach(d => d.open = true)`))
-			c.narrow(where)
-			c.screenshot(where)
-			c.accessible(where)
-			c.quiet(where)
+			plain = s.plain
+			c.unfold()
+			c.check("state-"+s.name, look)
 		}
 	}
-	uploadsByScript(t, c, fmt.Sprintf("%s/%d", site.URL, slices.Index(names, "sync-upload")))
+	uploadsByScript(t, c, address(slices.IndexFunc(states, func(s drawnState) bool { return s.name == "sync-upload" })))
+}
+
+// replace has the browser parse another page into its current window, under the policy of the current page. That keeps axe
+// loaded and compiled, which makes it more than twice as fast.
+func (c *chromium) replace(html []byte) {
+	c.t.Helper()
+	evaluate[chromedp.Void](c, `document.documentElement.replaced = true; undefined`)
+	tree, err := chromedp.Call(c.ctx, cdppage.GetFrameTree, struct{}{})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if _, err := chromedp.Call(c.ctx, cdppage.SetDocumentContent, cdppage.SetDocumentContentParams{FrameID: tree.FrameTree.Frame.ID, HTML: string(html)}); err != nil {
+		c.t.Fatal(err)
+	}
+	c.settled(`!document.documentElement.replaced && document.querySelector("main") && document.styleSheets.length > 0`)
+}
+
+// A drawnState is a page in one state.
+type drawnState struct {
+	name, script string
+	html         []byte
+	plain        bool // it has no script and does not refresh, so it leaves nothing behind in a window
 }
 
 // statesToSee draws them: of each template and refused form the first, and each slot in its state.
-func statesToSee(t *testing.T) (names []string, pages [][]byte, policies []string) {
+func statesToSee(t *testing.T) (states []drawnState) {
 	t.Helper()
 	files, err := newStatic()
 	if err != nil {
@@ -78,8 +100,8 @@ func statesToSee(t *testing.T) (names []string, pages [][]byte, policies []strin
 		t.Fatal(err)
 	}
 	templates := []string{"account", "application", "backups", "cards", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destination", "destroy", "destroyed", "gone", "key", "keys-replace", "login", "newkey", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "signing", "slot", "slotsync", "start", "sync", "thefts", "waiting"}
-	for _, p := range everyPage() {
-		if p.state != "degraded" || !slices.Contains(templates, p.Name) {
+	for _, p := range everyPage("degraded") {
+		if !slices.Contains(templates, p.Name) {
 			continue
 		}
 		name := p.Name
@@ -132,27 +154,14 @@ func statesToSee(t *testing.T) (names []string, pages [][]byte, policies []strin
 		if p.Failed() {
 			name += "-" + p.Form.Name
 		}
-		if slices.Contains(names, name) || p.Name == "slot" && p.Failed() && p.Form.Name != "mode" {
+		if slices.ContainsFunc(states, func(s drawnState) bool { return s.name == name }) || p.Name == "slot" && p.Failed() && p.Form.Name != "mode" {
 			continue
 		}
 		html, err := views.draw(p.page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		names, pages, policies = append(names, name), append(pages, html), append(policies, policyOf(p.Script))
+		states = append(states, drawnState{name, p.Script, html, p.Script == "" && !bytes.Contains(html, []byte("http-equiv"))})
 	}
-	return names, pages, policies
-}
-
-// narrow fails when the page is wider than the window, or a card cuts off what is in it.
-func (c *chromium) narrow(where string) {
-	c.t.Helper()
-	if over := evaluate[int](c, `document.documentElement.scrollWidth - innerWidth`); over > 0 {
-		c.t.Errorf("%s: the page is %d pixels wider than the window", where, over)
-	}
-	cut := evaluate[string](c, `[...document.querySelectorAll("main .card *:not(.vh)")].filter(e => !e.closest(".table-wrap, pre, svg, .vh") &&
-		e.getBoundingClientRect().right > e.closest(".card").getBoundingClientRect().right + 1).map(e => e.outerHTML.slice(0, 100)).slice(0, 3).join("; ")`)
-	if cut != "" {
-		c.t.Errorf("%s: cut off by a card: %s", where, cut)
-	}
+	return states
 }

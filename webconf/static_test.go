@@ -48,9 +48,11 @@ func staticFiles(t *testing.T, a *appliance) {
 	}
 }
 
-// TestIcons: each icon that is named is in the sprite, and each in the sprite is named somewhere.
-func TestIcons(t *testing.T) {
-	t.Parallel()
+var iconUse = regexp.MustCompile(`icons\.svg#([^"]*)"`)
+
+// checkIcons fails unless the sprite has exactly the icons that all pages use.
+func checkIcons(t *testing.T, used map[string]bool) {
+	t.Helper()
 	sprite, err := fs.ReadFile(assets.Static(), "icons.svg")
 	if err != nil {
 		t.Fatal(err)
@@ -58,24 +60,6 @@ func TestIcons(t *testing.T) {
 	there := map[string]bool{}
 	for _, m := range regexp.MustCompile(`<symbol id="([a-z]+)"`).FindAllSubmatch(sprite, -1) {
 		there[string(m[1])] = true
-	}
-	files, err := newStatic()
-	if err != nil {
-		t.Fatal(err)
-	}
-	views, err := newViews(files)
-	if err != nil {
-		t.Fatal(err)
-	}
-	used, icon := map[string]bool{}, regexp.MustCompile(`icons\.svg#([^"]*)"`)
-	for _, p := range everyPage() {
-		html, err := views.draw(p.page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range icon.FindAllSubmatch(html, -1) {
-			used[string(m[1])] = true
-		}
 	}
 	for name := range used {
 		if !there[name] {

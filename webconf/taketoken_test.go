@@ -122,27 +122,15 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	if shown("slot-replace_code") || !shown("slot-send_keys") {
 		t.Error("with the code that stays, a box is shown for its replacement, or none for keys that go")
 	}
-	for _, look := range []struct {
-		name  string
-		theme string
-		width int64
-	}{{"light-1440", "light", 1440}, {"dark-1440", "dark", 1440}, {"light-390", "light", 390}} {
-		c.theme(look.theme)
-		c.do(chromedp.EmulateViewport(look.width, 900))
-		for name, path := range map[string]string{"take": link, "take-new": alone, "slots-differ": "/slots", "slot-differs": "/slots/Signing"} {
-			c.do(chromedp.Navigate(one.site.URL+path), chromedp.WaitReady(chromedp.CSS("main")))
-			switch name {
-			case "take":
-				c.do(chromedp.Click(chromedp.CSS(`input[name="mode"][value="generated"]`)), chromedp.WaitVisible(chromedp.ID("slot-replace_code")))
-			case "slot-differs":
-				c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("remove").open = document.getElementById("test").open = true`), chromedp.WaitVisible(chromedp.ID("remove-confirm")))
-			}
-			c.narrow(name + "-" + look.name)
-			c.screenshot(name + "-" + look.name)
-			c.accessible(name + "-" + look.name)
-			c.quiet(name + "-" + look.name)
-		}
-	}
+	c.tour([]seen{
+		{"take", one.site.URL + link, func(c *chromium) {
+			c.do(chromedp.Click(chromedp.CSS(`input[name="mode"][value="generated"]`)), chromedp.WaitVisible(chromedp.ID("slot-replace_code")))
+		}},
+		at(one, "take-new", alone), at(one, "slots-differ", "/slots"),
+		{"slot-differs", one.site.URL + "/slots/Signing", func(c *chromium) {
+			c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("remove").open = document.getElementById("test").open = true`), chromedp.WaitVisible(chromedp.ID("remove-confirm")))
+		}},
+	}, []look{{"light", 1440, allRules}, {"dark", 1440, colorRules}, {"light", 390, allRules}})
 	c.do(chromedp.Navigate(one.site.URL+"/slots/Signing"), chromedp.WaitReady(chromedp.CSS("main")), chromedp.Evaluate[chromedp.Void](`document.getElementById("remove").open = true`),
 		chromedp.Click(chromedp.ID("remove-confirm")), chromedp.Click(chromedp.CSS("#remove .btn.danger")), chromedp.WaitVisible(chromedp.CSS("#others")))
 	if text := evaluate[string](c, `document.querySelector("main").innerText`); !strings.Contains(text, "Signing was removed from node1") {
