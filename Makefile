@@ -12,10 +12,11 @@ PORT_BASE ?= 8440
 DEMO_PKGS := gcc libc6-dev softhsm2 opensc openssl
 TEST_PKGS := curl iproute2 libnss3 libnss3-tools gnutls-bin putty-tools libbcprov-java jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 optional:opendnssec-enforcer-sqlite3
 
-# The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it.
-RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl,-gcflags='$(p)/...=-race=false')
+# The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it, and the inside of
+# bbolt, whose pages it would check byte by byte.
+RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-model test-s3 race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-s3 race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -32,7 +33,7 @@ JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
 PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 
 # The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
-SUITES  := test-daemons test-console test-nodes test-packages test-race-nodes test-model
+SUITES  := test-daemons test-console test-nodes test-packages test-race-nodes test-sequential
 RESULTS := bin/test-results
 REPORT  := bin/testreport
 GO_TEST  = $(REPORT) run $(RESULTS)/$@.json $(GO) test -json -vet=off -parallel $(PARALLEL) -timeout 40m
@@ -60,13 +61,14 @@ test-console:
 test-nodes:
 	$(GO_TEST) ./node
 
-# The model of package reconcile runs on one goroutine, so the race detector would only make it slow.
-test-model:
-	$(GO_TEST) ./internal/reconcile/model
+# These packages and their tests start no goroutines, so the race detector would only make them slow.
+SEQUENTIAL := internal/reconcile/model syncpkg pubkey internal/backedup internal/certs
+test-sequential:
+	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
 # These mostly wait, so one more runs at a time. The longest come first.
 test-packages:
-	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster ./syncpkg $$($(GO) list ./... | grep -v -e '/cmd/keyferry$$' -e '/webconf$$' -e '/node$$' -e '/model$$')
+	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster $$($(GO) list ./... | grep -v $(foreach p,cmd/keyferry webconf node $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
