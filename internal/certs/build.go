@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/pubkey"
@@ -143,7 +144,9 @@ func ChooseAlgorithm(publicKey, earlier []byte) ([]byte, error) {
 		return nil, err
 	}
 	own, _ := first(publicKey)
-	if kind, limits := splitAlgorithm(own); kind == keyPSS && (len(limits) > 0 || firstOID(earlier) != keyPSS) { // such a key allows nothing else
+	if kind, limits := splitAlgorithm(own); kind == keyPSS && len(limits) > 0 {
+		return withinLimits(limits)
+	} else if kind == keyPSS && firstOID(earlier) != keyPSS { // such a key allows nothing else
 		earlier = own
 	}
 	hash := crypto.SHA256
@@ -170,6 +173,20 @@ func ChooseAlgorithm(publicKey, earlier []byte) ([]byte, error) {
 		return nil, errors.New(key.Type + " keys do not sign")
 	}
 	return usual, nil
+}
+
+// withinLimits returns the algorithm for an RSA-PSS key with parameters. Programs reject its signatures unless they have the same hashes,
+// and a salt that is at least as long (RFC 4055, section 3.3).
+func withinLimits(limits []byte) ([]byte, error) {
+	const otherwise = "which Keyferry does not sign with. Sign with a program that uses the token directly, then import the certificate"
+	switch s, known := pssScheme(limits); {
+	case !known:
+		return nil, errors.New("its certificate requires unknown RSA-PSS parameters, " + otherwise)
+	case !slices.Contains([]crypto.Hash{crypto.SHA256, crypto.SHA384, crypto.SHA512}, s.hash) || s.maskHash != s.hash || s.salt > s.hash.Size():
+		return nil, fmt.Errorf("its certificate requires %s, MGF1 with %s and a salt of at least %d bytes, %s", s, s.maskHash, s.salt, otherwise)
+	default:
+		return pssSigning(s.hash).algorithm, nil
+	}
 }
 
 // KeyIDOf computes a key identifier by the first method of RFC 7093.
