@@ -87,10 +87,11 @@ test-s3: $(MINIO) ## backups to a real S3 server: MinIO from conda-forge (needs 
 race: deps-test ## every test with the race detector, also those of the daemons
 	$(GO) test $(RACE) -timeout 40m ./...
 
-soak: deps-test ## faults at random: histories of many clients, changes to tokens full of odd objects, programs that rename and renew, then real daemons; ROUNDS of each (default 500), or TIME (10m); SEED repeats a run
+soak: deps-test ## faults at random: histories of many clients, changes to tokens full of odd objects, programs that rename and renew, renewals of CA hierarchies, then real daemons; ROUNDS of each (default 500), or TIME (10m); SEED repeats a run
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHistories$$' -timeout 50h ./cluster
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestOnlyWhatIsNamed$$' -timeout 50h ./hsm
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -timeout 50h ./node
+	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHierarchies$$' -timeout 50h ./node/issuing
 	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/reconcile/model ./internal/backedup
 	KEYFERRY_SOAK=$(or $(BACKUPS),50) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestBackupHistories$$' -v -timeout 50h ./cmd/keyferry
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry
