@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"time"
 )
@@ -13,6 +15,8 @@ type CertificateRecord struct {
 	As      string    `json:"as"`                // KeptEarlier, ...
 	DER     [][]byte  `json:"der,omitempty"`     // a certificate and its issuers, or a request
 	Follows string    `json:"follows,omitempty"` // of a request: SHA-256 of the certificate that the key had then
+	Next    string    `json:"next,omitempty"`    // of an earlier certificate: SHA-256 of the one that replaces it
+	Node    string    `json:"node,omitempty"`
 	Time    time.Time `json:"time,omitzero"`
 	By      string    `json:"by,omitempty"`
 }
@@ -46,7 +50,7 @@ func (r CertificateRecord) size() (n int) {
 	return n
 }
 
-// CertificateRecords are records, oldest first.
+// CertificateRecords are records, in the order in which they were added.
 type CertificateRecords []CertificateRecord
 
 // Of returns the records of one kind that a key has.
@@ -70,6 +74,9 @@ func (list CertificateRecords) without(gone func(CertificateRecord) bool) Certif
 // With returns the list with another record, and without those that have to make room for it.
 func (list CertificateRecords) With(r CertificateRecord) CertificateRecords {
 	like := func(o CertificateRecord) bool { return o.Key == r.Key && o.Slot == r.Slot && o.As == r.As }
+	if first := slices.IndexFunc(list, like); r.As == KeptEarlier && first >= 0 && bytes.Equal(list[first].DER[0], r.DER[0]) {
+		return slices.Replace(slices.Clone(list), first, first+1, r) // it stays the first
+	}
 	list = list.without(func(o CertificateRecord) bool {
 		return like(o) && (keptPerKey[r.As] == 1 || bytes.Equal(o.DER[0], r.DER[0]))
 	})
@@ -110,7 +117,7 @@ func (list CertificateRecords) Trimmed(s *State) CertificateRecords {
 
 // KeepCertificate adds a record. A node sends it while it carries out a person's act on a key or its certificate.
 type KeepCertificate struct {
-	Record CertificateRecord `json:"record"` // Time and By are set by apply
+	Record CertificateRecord `json:"record"` // apply sets Node; also Time and By, unless the node had kept the record itself
 }
 
 func (c *KeepCertificate) Kind() string               { return "certificate.keep" }
@@ -128,12 +135,12 @@ func (c *KeepCertificate) validate() error {
 	if slices.ContainsFunc(r.DER, func(der []byte) bool { return len(der) == 0 }) {
 		return errorf(Invalid, "a certificate or request is empty")
 	}
-	if r.Follows != "" {
-		if err := checkHash("SHA-256 of the certificate", r.Follows); err != nil {
+	for _, hash := range []string{r.Follows, r.Next} {
+		if err := checkHash("SHA-256 of the certificate", hash); hash != "" && err != nil {
 			return err
 		}
 	}
-	return check(checkLabel(r.Slot), checkToken("key fingerprint", r.Key), checkOneOf("kind of record", r.As, sorted(keptPerKey)...),
+	return check(checkText("author", r.By, maxText), checkLabel(r.Slot), checkToken("key fingerprint", r.Key), checkOneOf("kind of record", r.As, sorted(keptPerKey)...),
 		checkRange("number of certificates", len(r.DER), least, most), checkRange("size of the certificates", r.size(), 0, MaxKeptSize))
 }
 
@@ -162,12 +169,39 @@ func (c *KeepCertificate) apply(s *State, m Meta) error {
 	if !found {
 		return refuse("record-without-action", m.Node, r.Slot)
 	}
-	if _, ordered := s.Destruction(r.Slot, r.Key); ordered {
+	if d, ordered := s.Destruction(r.Slot, r.Key); ordered && d.DeletedOn == "" {
 		return refuse("being-destroyed", clip(r.Key), r.Slot)
 	}
-	r.Time, r.By = m.Time, act.Actor.String()
+	if r.Node = m.Node; r.By == "" || r.Time.After(m.Time) {
+		r.Time, r.By = m.Time, act.Actor.String()
+		if other, found := s.Certificates.rival(r); found {
+			return refuse("replaced-elsewhere", other.Node)
+		}
+	}
 	s.Certificates = s.Certificates.With(r).Trimmed(s)
 	return nil
+}
+
+// rivalTime is how long the replacement of a certificate keeps other nodes from replacing it too. Its successor normally reaches
+// them in seconds. The limit keeps a node that fails at that moment from blocking renewals.
+const rivalTime = 2 * time.Minute
+
+// rival returns the record of a node that has just replaced the same certificate by another one. If both went on, the key would have
+// two certificates on every node, and Java might choose the wrong one.
+func (list CertificateRecords) rival(r CertificateRecord) (rival CertificateRecord, found bool) {
+	if r.As != KeptEarlier {
+		return rival, false
+	}
+	earlier, sum := list.Of(r.Slot, r.Key, KeptEarlier), sha256.Sum256(r.DER[0])
+	for _, o := range earlier {
+		if bytes.Equal(o.DER[0], r.DER[0]) && o.Node != r.Node && o.Next != r.Next && r.Time.Sub(o.Time) < rivalTime {
+			putBack := func(later CertificateRecord) bool {
+				return later.Next == hex.EncodeToString(sum[:]) && !later.Time.Before(o.Time)
+			}
+			return o, !slices.ContainsFunc(earlier, putBack)
+		}
+	}
+	return rival, false
 }
 
 // forgetCertificates removes the records of a key that is destroyed.

@@ -147,7 +147,7 @@ func history() []step {
 		step{"node1", daemon1, &ReportRun{App: "ejbca", Run: Run{OK: true, Detail: "in 3 s", Reason: "keys came into slot payments", Did: "systemd unit ejbca.service", Took: 3000, Try: 1, Tries: 4}}},
 		step{"node1", daemon1, &TakeTurn{App: "ejbca", Way: TurnSafe, Seconds: 150}},
 		step{"node1", anna, &BeginAct{ID: "act-0", Act: certificateRequest, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys}},
-		step{"node1", daemon1, &KeepCertificate{CertificateRecord{Slot: "payments", Key: "key-1", As: KeptRequest, DER: [][]byte{{0x30}}, Follows: strings.Repeat("c0", 32)}}},
+		step{"node1", daemon1, &KeepCertificate{CertificateRecord{Slot: "payments", Key: "key-1", As: KeptRequest, DER: [][]byte{{0x30}}, Follows: strings.Repeat("c0", 32), Next: strings.Repeat("c1", 32), Node: "node1", Time: epoch, By: "account/anna"}}},
 		step{"node1", anna, &EndAct{ID: "act-0", Result: Done}},
 		step{"node1", anna, &BeginAct{ID: "act-1", Act: "slot.activate", Object: "slot/payments", Slot: "payments", Permission: MayActivate}},
 		step{"node1", anna, &PutAccount{Name: "otto", Hash: testHash, Roles: paymentsOnly, New: true, Temporary: true, Disabled: true}},

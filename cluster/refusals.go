@@ -188,6 +188,7 @@ var refusals = map[string]refusal{
 	"can-be-copied":         {Conflict, "the key %s of slot %q can be copied, so there is nothing to accept: send it to the nodes that lack it, or set which nodes take part in the slot"},
 	"accepted-full":         {Full, "%s keys are accepted as staying where they are, which is the maximum"},
 	"record-without-action": {Conflict, "node %q carries out no action on a certificate in slot %q, so it cannot record one"},
+	"replaced-elsewhere":    {Changed, "the certificate of the key has just been replaced on %s: wait until the new one has arrived here, and check it"},
 	"not-accepted":          {NotFound, "nobody has accepted that the key %s of slot %q stays where it is"},
 	"destroy-by-node":       {Denied, "only people can have a key destroyed on all nodes, not a node"},
 	"destroyed-already":     {Conflict, "the key %s of slot %q is already destroyed on all nodes: %s ordered that at %s"},

@@ -1,7 +1,6 @@
 package webconf
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -39,13 +38,7 @@ func importCertificate(c *call) error {
 		return invalid("the form data is malformed")
 	}
 	f := c.readForm("import")
-	content, err := base64.StdEncoding.DecodeString(f.text("confirmed_file"))
-	if err != nil {
-		return invalid("the form data is malformed")
-	}
-	if len(content) == 0 {
-		content = []byte(f.text("text"))
-	}
+	content := []byte(f.text("text"))
 	if file, _, err := r.FormFile("file"); err == nil {
 		defer file.Close()
 		if content, err = io.ReadAll(file); err != nil {
@@ -57,9 +50,9 @@ func importCertificate(c *call) error {
 		return showCertify(c, f)
 	}
 	slot, fp := c.theKey()
-	err = c.m.Issuing.ImportWith(r.Context(), c.actor, slot, fp, content, consentOf(f))
+	err := c.m.Issuing.ImportWith(r.Context(), c.actor, slot, fp, content, consentOf(f))
 	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
-		return c.askToConfirm(confirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "confirmed_file", Value: base64.StdEncoding.EncodeToString(content), Multipart: true})
+		return c.askToConfirm(confirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "text", Value: u.ChainPEM, Multipart: true})
 	}
 	if err != nil {
 		return c.again(f, "file", err, showCertify)
@@ -80,17 +73,16 @@ func putCertificateBack(c *call) error {
 	return c.done(paths.Certificate(slot, fp), "The earlier certificate was put back. It is stored with the key.")
 }
 
+// askToConfirm answers with an error status, so that a script that posts the form does not take the page for success.
 func (c *call) askToConfirm(v confirmView) error {
-	return c.show(newConfirmPage(v, paths.Certificate(c.theKey())))
+	return c.render(http.StatusConflict, newConfirmPage(v, paths.Certificate(c.theKey())))
 }
 
 func newConfirmPage(v confirmView, back string) page {
 	if v.Back, v.Replaces = back, issuing.NoCertificate; v.Before != nil {
 		v.Replaces = v.Before.SHA256
 	}
-	f := newForm("confirm", nil)
-	f.status = http.StatusConflict // a script that posts the form must not take this page for success
-	return page{Name: "certconfirm", Title: "Confirm change of certificate", Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}, {"Certificate", back}}, Form: f, Data: v}
+	return page{Name: "certconfirm", Title: "Confirm change of certificate", Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}, {"Certificate", back}}, Data: v}
 }
 
 // inAPI gives the refusal of an unconfirmed import its own code, and names the way out.

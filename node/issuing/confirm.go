@@ -19,6 +19,7 @@ import (
 type Unconfirmed struct {
 	Before       *Certificate // nil where the key has none on this node
 	After        Certificate
+	ChainPEM     string // After with its issuers
 	Was, Becomes string // what the key is for: one of cluster.HeldKinds
 	Consequences []string
 }
@@ -27,8 +28,11 @@ func (u *Unconfirmed) Error() string {
 	return "nothing was changed, because this needs confirmation: " + strings.Join(u.Consequences, "; ")
 }
 
-func (i *Issuing) unconfirmed(h held, c *certs.Certificate, consequences []string) error {
-	u := &Unconfirmed{After: i.describeNow(c), Was: h.purpose(), Becomes: h.purposeOf(c), Consequences: consequences}
+func (i *Issuing) unconfirmed(h held, chain []*certs.Certificate, consequences []string) error {
+	u := &Unconfirmed{After: i.describeNow(chain[0]), Was: h.purpose(), Becomes: h.purposeOf(chain[0]), Consequences: consequences}
+	for _, c := range chain {
+		u.ChainPEM += c.PEM()
+	}
 	if len(h.chain) > 0 {
 		u.Before = new(i.describeNow(h.chain[0]))
 	}
@@ -71,9 +75,6 @@ func (i *Issuing) checkPurpose(slot string, act acts.Act) error {
 // consequences returns what a person has to confirm before c replaces the key's certificate.
 func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate, earlier bool) (list []string, err error) {
 	fingerprint, now := keyforms.Fingerprint(h.key), i.h.Now()
-	if h.has(c) {
-		return nil, nil
-	}
 	if h.purpose() != i.h.State().KeyKind(h.slot, fingerprint) { // the cluster decides about approvals, so it has to know the current certificate
 		if err := i.slots.Look(ctx, h.slot); err != nil {
 			return nil, err
@@ -86,6 +87,9 @@ func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate
 		if node := i.certifiedOn(h.slot, fingerprint); node != "" && c.Expired(now) {
 			list = append(list, fmt.Sprintf("this certificate expired on %s, and the key has a certificate on %s", day(c.NotAfter), node))
 		}
+		return list, nil
+	}
+	if h.has(c) {
 		return list, nil
 	}
 	old := h.chain[0]

@@ -3,6 +3,7 @@ package issuing
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -116,7 +117,7 @@ func (h held) chainOf(c *certs.Certificate, others []*certs.Certificate) certs.C
 // store puts a certificate and its issuers on the token, in place of the certificate that the key has. That one is recorded first.
 // It must be called within an act.
 func (h held) store(ctx context.Context, chain []*certs.Certificate) error {
-	own := hsm.Certificate{ID: h.key.ID, Label: h.key.Label, DER: chain[0].Raw}
+	own := hsm.Certificate{ID: h.key.ID, Label: h.alias(), DER: chain[0].Raw}
 	a := hsm.Adaptation{Key: h.key, Like: hsm.Incoming{Key: h.key}}
 	for _, c := range h.beside() {
 		a.Beside = append(a.Beside, c.DER)
@@ -124,9 +125,10 @@ func (h held) store(ctx context.Context, chain []*certs.Certificate) error {
 			a.Replaced = append(a.Replaced, c.DER)
 		}
 	}
-	own.Label = h.alias()
 	for _, der := range a.Replaced {
-		if err := h.node.keepEarlier(ctx, h, der); err != nil {
+		if err := h.node.keepEarlier(ctx, h, der, chain[0]); errors.Is(err, cluster.Changed) {
+			return acts.Refuse("nothing was changed: %w", err)
+		} else if err != nil {
 			return fmt.Errorf("nothing was changed, because the current certificate could not be kept: %w", err)
 		}
 	}

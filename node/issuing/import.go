@@ -97,7 +97,7 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 		return err
 	}
 	if len(consequences) > 0 && !consent.Confirm {
-		return i.unconfirmed(h, own, consequences)
+		return i.unconfirmed(h, chain, consequences)
 	}
 	// Approvals are bound to the detail, which therefore names the exact certificate.
 	what, detail := "a certificate from a file was stored", fmt.Sprintf("for key %s (fingerprint %s)", h.key.Name(), acts.Short(fingerprint))
@@ -138,7 +138,7 @@ func (h held) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certi
 	if err := checkChain(chain, brought); err != nil {
 		return nil, err
 	}
-	if issuersOnly && !slices.ContainsFunc(chain.Certificates, among(brought)) {
+	if issuersOnly && !slices.ContainsFunc(chain.Certificates, func(c *certs.Certificate) bool { return among(brought)(c) && !among(h.chain)(c) }) {
 		return nil, h.unused(brought[slices.IndexFunc(brought, h.isAbove)])
 	}
 	return chain.Certificates, nil
@@ -159,6 +159,9 @@ func (h held) isAbove(c *certs.Certificate) bool { return h.below(c) >= 0 }
 
 // unused says why the certificate of an issuer does not become part of the key's chain.
 func (h held) unused(issuer *certs.Certificate) error {
+	if among(h.chain)(issuer) {
+		return acts.Refuse("nothing was changed: this certificate is for another key, the issuer %s, and is already in the chain of the key %s", issuer.Subject, h.key.Name())
+	}
 	at := h.below(issuer)
 	if err := h.chain[at].CheckIssuer(issuer); err != nil {
 		return brokenLink(h.chain[at], err)

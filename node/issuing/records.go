@@ -86,13 +86,15 @@ func withIssuers(der []byte, issuers []*certs.Certificate) [][]byte {
 	return list
 }
 
-// keepEarlier records a certificate of the key that is about to be replaced.
-func (i *Issuing) keepEarlier(ctx context.Context, h held, der []byte) error {
+// keepEarlier records a certificate of the key that is about to be replaced by next.
+func (i *Issuing) keepEarlier(ctx context.Context, h held, der []byte, next *certs.Certificate) error {
 	var issuers []*certs.Certificate
 	if c, err := certs.Parse(der); err == nil {
 		issuers = h.chainOf(c, nil).Certificates[1:]
 	}
-	return i.keep(ctx, h.record(cluster.KeptEarlier, withIssuers(der, issuers)...))
+	r := h.record(cluster.KeptEarlier, withIssuers(der, issuers)...)
+	r.Next = next.SHA256()
+	return i.keep(ctx, r)
 }
 
 // keepIssued records a certificate that a CA key has signed for a request.
@@ -137,10 +139,10 @@ func (i *Issuing) stored(ctx context.Context, h held) {
 	}
 }
 
-// records returns the records of one kind that a key has, oldest first. The first ones are local.
+// records returns the records of one kind that a key has. The first ones are local.
 func (i *Issuing) records(slot, fingerprint, as string) (list cluster.CertificateRecords, local int, err error) {
 	state := i.h.State()
-	if _, destroyed := state.Destruction(slot, fingerprint); destroyed {
+	if d, destroyed := state.Destruction(slot, fingerprint); destroyed && d.DeletedOn == "" {
 		return nil, 0, nil
 	}
 	list, err = i.local(slot, fingerprint)
@@ -162,6 +164,7 @@ func (i *Issuing) kept(h held, as string) (list []Kept, err error) {
 		}
 		list = append(list, Kept{Certificate: i.describeNow(c), Name: c.Subject.CommonName(), Recorded: r.Time, By: r.By, ChainPEM: chain.String(), Local: n < local})
 	}
+	slices.SortStableFunc(list, func(a, b Kept) int { return b.Recorded.Compare(a.Recorded) })
 	return list, err
 }
 

@@ -1,0 +1,188 @@
+package issuing
+
+import (
+	"context"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/nodetest"
+)
+
+// An importer brings certificates of another CA to a key.
+type importer struct {
+	*Issuing
+	t   *testing.T
+	key string
+}
+
+func newImporter(t *testing.T) importer {
+	i, _ := newIssuing(t)
+	return importer{i, t, i.made(t, NewKey{Label: "key"})}
+}
+
+// signedBy returns a CA certificate for the key, with some changes.
+func (m importer) signedBy(ca *otherCA, change func(*x509.Certificate)) *x509.Certificate {
+	m.t.Helper()
+	h, err := m.find(m.t.Context(), "CA", m.key)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	public, err := x509.ParsePKIXPublicKey(h.key.Public)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	c := &x509.Certificate{SerialNumber: identity.SerialNumber(), Subject: pkix.Name{CommonName: "Issuing"}, SubjectKeyId: []byte{1}, NotBefore: ca.cert.NotBefore, NotAfter: time.Now().AddDate(1, 0, 0),
+		IsCA: true, BasicConstraintsValid: true, MaxPathLen: 2}
+	if change != nil {
+		change(c)
+	}
+	return ca.sign(m.t, c, public)
+}
+
+func (m importer) try(consent Consent, list ...*x509.Certificate) error {
+	return m.ImportWith(m.t.Context(), nodetest.Console, "CA", m.key, pemOf(list...), consent)
+}
+
+func (m importer) imports(list ...*x509.Certificate) Status {
+	m.t.Helper()
+	if err := m.try(Consent{}, list...); err != nil {
+		m.t.Fatal(err)
+	}
+	return m.status(m.t, m.key)
+}
+
+func lastYear(c *x509.Certificate) {
+	c.NotBefore, c.NotAfter = time.Now().AddDate(-2, 0, 0), time.Now().AddDate(-1, 0, 0)
+}
+
+func TestImportAsksForConfirmation(t *testing.T) {
+	t.Parallel()
+	m, root := newImporter(t), newCA(t, "Root", nil)
+	if s := m.imports(m.signedBy(root, lastYear), root.cert); !s.Chain[0].Expired || len(s.Chain) != 2 {
+		t.Errorf("an expired certificate: %+v", s)
+	}
+	good := m.imports(m.signedBy(root, nil)).Chain[0]
+	for says, change := range map[string]func(*x509.Certificate){
+		"becomes a key for other purposes": func(c *x509.Certificate) { c.IsCA, c.MaxPathLen = false, 0 },
+		"the subject changes":              func(c *x509.Certificate) { c.Subject.CommonName = "Another" },
+		"the key identifier changes":       func(c *x509.Certificate) { c.SubjectKeyId = []byte{2} },
+		"the path length is reduced to 1":  func(c *x509.Certificate) { c.MaxPathLen = 1 },
+		"the name constraints change":      func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"example.com"} },
+		"may no longer sign certificates":  func(c *x509.Certificate) { c.KeyUsage = x509.KeyUsageCRLSign },
+		"replaces one that is valid":       lastYear,
+	} {
+		c := m.signedBy(root, change)
+		if u, ok := errors.AsType[*Unconfirmed](m.try(Consent{}, c)); !ok || !strings.Contains(u.Error(), says) || u.Before.SHA256 != good.SHA256 {
+			t.Errorf("%s: %v", says, u)
+		}
+		if err := m.try(Consent{Confirm: true, Replaces: NoCertificate}, c); !errors.Is(err, cluster.Changed) {
+			t.Errorf("%s, confirmed for another certificate: %v", says, err)
+		}
+	}
+	impostor := newCA(t, "Issuing", nil)
+	if err := m.try(Consent{Confirm: true}, m.signedBy(impostor, nil)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "not signed by its own key") {
+		t.Errorf("a certificate that only claims to be self-signed: %v", err)
+	}
+
+	server := m.signedBy(root, func(c *x509.Certificate) { c.IsCA, c.MaxPathLen = false, 0 })
+	if err := m.try(Consent{Confirm: true, Replaces: good.SHA256}, server); err != nil {
+		t.Fatal(err)
+	}
+	if s := m.status(t, m.key); s.Chain[0].CA || len(s.Earlier) != 2 || s.Earlier[0].SHA256 != good.SHA256 || s.Earlier[0].ChainPEM != good.PEM+string(pemOf(root.cert)) || !s.Earlier[1].Expired {
+		t.Fatalf("after the import: %+v", s)
+	}
+	if _, asks := errors.AsType[*Unconfirmed](m.PutBack(t.Context(), nodetest.Console, "CA", m.key, good.SHA256[:8], Consent{})); !asks {
+		t.Error("putting back changes the purpose without confirmation")
+	}
+	if err := m.PutBack(t.Context(), nodetest.Console, "CA", m.key, good.SHA256[:8], Consent{Confirm: true}); err != nil {
+		t.Fatal(err)
+	}
+	if s := m.status(t, m.key); s.Chain[0].SHA256 != good.SHA256 || len(s.Earlier) != 2 || s.Earlier[0].CA {
+		t.Errorf("after it was put back: %+v", s)
+	}
+}
+
+func TestIssuerAlone(t *testing.T) {
+	t.Parallel()
+	m, root := newImporter(t), newCA(t, "Root", nil)
+	middle := newCA(t, "Middle", root)
+	again := func(ca *otherCA, years int) *x509.Certificate {
+		c := *ca.cert
+		c.SerialNumber, c.NotBefore, c.NotAfter = identity.SerialNumber(), time.Now().AddDate(-2, 0, 0), time.Now().AddDate(years, 0, 0)
+		return root.sign(t, &c, &ca.key.PublicKey)
+	}
+	own := m.signedBy(middle, nil)
+	if s := m.imports(own, again(middle, -1), root.cert); !strings.Contains(s.Problem, "CN=Middle expired") || s.ChainPEM() != string(pemOf(own)) {
+		t.Errorf("under an expired issuer: %+v", s)
+	}
+	renewed, newRoot := again(middle, 3), again(root, 9)
+	m.imports(renewed)
+	if s := m.imports(newRoot); s.ChainPEM() != string(pemOf(own, renewed, newRoot)) || s.Problem != "" || len(s.Earlier) > 0 {
+		t.Errorf("with renewed issuers: %+v", s)
+	}
+	for says, c := range map[string]*x509.Certificate{"already in the chain": renewed, "the chain keeps": again(middle, 2), "the chain is broken": newCA(t, "Middle", root).cert} {
+		if err := m.try(Consent{}, c); !acts.IsRefusal(err) || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: %v", says, err)
+		}
+	}
+}
+
+// altered stands in for a cluster with an older member or without a leader.
+type altered struct {
+	acts.Replica
+	state func(*cluster.State)
+	fails bool
+}
+
+func (a altered) State() *cluster.State {
+	s := *a.Replica.State()
+	if a.state != nil {
+		a.state(&s)
+	}
+	return &s
+}
+
+func (a altered) Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error) {
+	if _, keeps := cmd.(*cluster.KeepCertificate); keeps && a.fails {
+		return 0, cluster.NoLeader
+	}
+	return a.Replica.Apply(ctx, cmd, actor)
+}
+
+func TestRecordsInAnOlderCluster(t *testing.T) {
+	t.Parallel()
+	m, root := newImporter(t), newCA(t, "Root", nil)
+	current := m.h.Cluster
+	var policies map[string]cluster.Policy
+	m.h.Cluster = altered{current, func(s *cluster.State) {
+		s.Nodes, s.Policies = map[string]cluster.Node{"node1": {Protocol: 3}}, policies
+	}, true}
+	first := m.imports(m.signedBy(root, nil)).Chain[0]
+	if s := m.imports(m.signedBy(root, nil)); len(s.Earlier) != 1 || !s.Earlier[0].Local || s.Earlier[0].SHA256 != first.SHA256 {
+		t.Fatalf("earlier: %+v", s.Earlier)
+	}
+	policies = map[string]cluster.Policy{"signing.add": {}}
+	responder := m.signedBy(root, func(c *x509.Certificate) {
+		c.IsCA, c.MaxPathLen, c.ExtKeyUsage = false, 0, []x509.ExtKeyUsage{x509.ExtKeyUsageOCSPSigning}
+	})
+	if err := m.try(Consent{Confirm: true}, responder); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "upgrade all nodes") {
+		t.Errorf("a change of purpose under a policy: %v", err)
+	}
+
+	m.h.Cluster = altered{current, nil, true}
+	before := m.status(t, m.key).Chain[0].SHA256
+	if err := m.try(Consent{}, m.signedBy(root, nil)); !errors.Is(err, cluster.NoLeader) || m.status(t, m.key).Chain[0].SHA256 != before {
+		t.Errorf("a certificate was replaced without a record: %v", err)
+	}
+	m.h.Cluster = current
+	if s := m.imports(m.signedBy(root, nil)); len(s.Earlier) != 2 || s.Earlier[1].Local || s.Earlier[1].SHA256 != first.SHA256 {
+		t.Errorf("after the upgrade: %+v", s.Earlier)
+	}
+}

@@ -1,0 +1,90 @@
+package webconf
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"html"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// confirmation returns the hidden fields of the page that asks for it.
+func confirmation(page reply) (fields []string) {
+	for _, m := range regexp.MustCompile(`type="hidden" name="(text|sha256|replaces|confirm)" value="([^"]*)"`).FindAllStringSubmatch(page.body, -1) {
+		fields = append(fields, m[1], html.UnescapeString(m[2]))
+	}
+	return fields
+}
+
+// TestCertificateIsReplacedAndPutBack follows keys from their requests to a wrong import, and back.
+func TestCertificateIsReplacedAndPutBack(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	a.slot(t, "CA", cluster.Generated)
+	b := a.loggedIn(t)
+	_, outside, _ := ed25519.GenerateKey(nil)
+	requests := func(key issuing.NewKey, wanted issuing.Wanted) (page string, answer func(ca bool) string) {
+		made, err := a.Issuing.Create(t.Context(), nodetest.Console, "CA", key)
+		if err == nil {
+			_, err = a.Issuing.Request(t.Context(), nodetest.Console, "CA", made.Fingerprint, wanted)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		page = paths.Certificate("CA", made.Fingerprint)
+		b.get(paths.Key("CA", made.Fingerprint)).wants(t, http.StatusOK, "Pending certificate request", "CN="+wanted.Name)
+		block, _ := pem.Decode([]byte(b.get(page + "/kept/request.csr").body))
+		request, err := x509.ParseCertificateRequest(block.Bytes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return page, func(ca bool) string {
+			c := &x509.Certificate{Subject: request.Subject, NotAfter: time.Now().AddDate(1, 0, 0), NotBefore: time.Unix(1e9, 0), IsCA: ca, BasicConstraintsValid: true}
+			der, err := x509.CreateCertificate(rand.Reader, c, &x509.Certificate{Subject: pkix.Name{CommonName: "Outside"}}, request.PublicKey, outside)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+		}
+	}
+	server := issuing.Wanted{Use: issuing.ForTLS, Name: "a.example", Hosts: []string{"a.example"}}
+	page, answer := requests(issuing.NewKey{Label: "default"}, server)
+	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusSeeOther)
+	b.get(page+"/kept/request.csr").wants(t, http.StatusNotFound)
+
+	page, answer = requests(issuing.NewKey{Label: "chosen", Kind: cluster.UseCA}, server)
+	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusConflict, "The key is a CA key and becomes", "none on this node")
+
+	page, answer = requests(issuing.NewKey{Label: "issuing"}, issuing.Wanted{Use: issuing.ForCA, Name: "Issuing"})
+	good, wrong := answer(true), answer(false)
+	b.upload(page+"/import", "file", "a.crt", wrong).wants(t, http.StatusConflict, "The key is a CA key and becomes")
+	b.upload(page+"/import", "file", "a.crt", good).wants(t, http.StatusSeeOther)
+	asked := b.upload(page+"/import", "file", "a.crt", wrong)
+	asked.wants(t, http.StatusConflict, "Before", "After", "may no longer sign certificates")
+	shown := b.follow(b.uploadFiles(page+"/import", nil, confirmation(asked)...))
+	shown.wants(t, http.StatusOK, "The certificate was imported.", "Earlier certificates", "Put certificate back")
+	b.uploadFiles(page+"/import", nil, confirmation(asked)...).wants(t, http.StatusUnprocessableEntity, "has changed in the meantime")
+
+	earlier := regexp.MustCompile(`/kept/([0-9a-f]{64})\.pem`).FindStringSubmatch(shown.body)
+	if saved := b.get(page + earlier[0]); saved.body != good || !strings.Contains(saved.header.Get("Content-Disposition"), "Issuing-") {
+		t.Errorf("the earlier certificate: %s", saved.body)
+	}
+	asked = b.post(page+"/put-back", "sha256", earlier[1])
+	asked.wants(t, http.StatusConflict, "becomes a CA key")
+	b.follow(b.post(page+"/put-back", confirmation(asked)...)).wants(t, http.StatusOK, "was put back")
+	if now := b.get(page + "/certificate.pem").body; now != good {
+		t.Errorf("the key has %s", now)
+	}
+}
