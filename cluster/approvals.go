@@ -347,6 +347,9 @@ func policyAct(cmd Command) string {
 		if c.Escrow != "" {
 			return syncBuild
 		}
+		if c.Act == certificateImport {
+			return certificateIssue
+		}
 	case *RemovePolicy:
 		return policySet
 	case *ConfirmDeletions, *DropEscrowed:

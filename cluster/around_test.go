@@ -65,6 +65,7 @@ func ways() map[string]way {
 		"trust that lets keys travel":        {"node1", anna, &SetTrust{Trusting: "node2", Trusted: "node1", Trust: true}, []string{"trust.set", syncRelease, syncBuild}},
 		"trust that lets none travel":        {"node1", anna, &SetTrust{Trusting: "node4", Trusted: "node1", Trust: true}, []string{"trust.set"}},
 		"a program that has digests signed":  {"node1", anna, &AddSigningClient{Client: testClient("build")}, []string{signingAdd, certificateIssue, slotSetMode}},
+		"a certificate for another purpose":  {"node1", anna, certificateAct("act-9", certificateImport, "key-1", UseOther), []string{signingAdd, certificateIssue, slotSetMode}},
 		"a program that signs again":         {"node1", anna, &ResumeSigningClient{Name: "old", Slot: "payments"}, []string{signingAdd, certificateIssue, slotSetMode}},
 		"a key from escrow":                  {"node1", anna, recovery("act-9", "key-2"), []string{escrowRecover}}, // refused without that policy; TestEscrow adds the others
 		"a key taken into escrow":            {"node1", anna, act("escrow.take", escrows), []string{syncRelease, syncBuild}},
@@ -130,8 +131,8 @@ var free = map[string]string{
 	"slot.activate": "opening never waits", "node.unseal": "likewise: it takes the passphrase", "slot.deactivate": "it can be opened again", "slot.share": "custodians do it, as the split says that was approved", "slot.prepare": "it takes the present code",
 	"slot.try-code": "nothing changes", "slot.test": "nothing changes", "module.reload": "nothing changes", "module.register": "root has installed it; slots on it answer to slot.create", "module.change": "slots open as before", "module.remove": "no slot uses it", "key.rename": "keys stay where they are", "sync.import": "it takes what others have sent",
 	"session.end": "whoever has the password comes back", "audit.export": "it looks", "app.restart": "it has its codes", "app.deliver": "a node does it, as the application says that was approved",
-	"certificate.request": "a key signs its own name, and another CA decides", "certificate.import": "a certificate is public; one for another purpose is in TestChangeOfPurposeNeedsApproval",
-	"key.destroy-here": "a node obeys an order that was approved", "key.seal": "a node follows the policy of the slot", "data.take": "public data, as the policy of the slot says",
+	"certificate.request": "a key signs its own name, and another CA decides",
+	"key.destroy-here":    "a node obeys an order that was approved", "key.seal": "a node follows the policy of the slot", "data.take": "public data, as the policy of the slot says",
 	"certs.take":       "likewise",
 	"identity.request": "nothing is replaced yet", "identity.rekey": "node.identity follows", "identity.renew": "the key stays", "owner.make": "owner.replace follows",
 }

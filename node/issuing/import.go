@@ -99,16 +99,17 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 	if len(consequences) > 0 && !consent.Confirm {
 		return i.unconfirmed(h, chain, consequences)
 	}
-	// Approvals are bound to the detail, which therefore names the exact certificate.
-	what, detail := "a certificate from a file was stored", fmt.Sprintf("for key %s (fingerprint %s)", h.key.Name(), acts.Short(fingerprint))
+	what, about := "a certificate from a file was stored", h.about()
 	if earlier {
-		what, detail = "an earlier certificate was put back", "an earlier certificate is put back "+detail
+		what, about = "an earlier certificate was put back", "an earlier certificate is put back "+about
 	}
 	if i.changesPurpose(slot, fingerprint, h.purposeOf(own)) {
-		detail += ", which becomes " + keysFor[h.purposeOf(own)]
+		about += ", which becomes " + keysFor[h.purposeOf(own)]
 	}
-	detail += fmt.Sprintf(": subject %s, serial number %x, valid until %s, issued by %s, SHA-256 %s", own.Subject, own.Serial, day(own.NotAfter), own.Issuer, own.SHA256())
-	act := acts.Act{Actor: actor, Name: "certificate.import", Detail: detail, Kinds: []string{h.purposeOf(own)}, Key: h.named()}
+	// Approvals are bound to the detail, which therefore names the exact certificate.
+	parts := slices.Insert(partsOf(own), 1, Part{Name: "SHA-256", Values: []string{own.SHA256()}}, Part{Name: "Serial number", Values: []string{own.Serial.Text(16)}},
+		Part{Name: "Valid until", Values: []string{day(own.NotAfter)}}, Part{Name: "Issuer", Values: []string{own.Issuer.String()}})
+	act := acts.Act{Actor: actor, Name: "certificate.import", Detail: detail(about, parts), Unabridged: true, Kinds: []string{h.purposeOf(own)}, Key: h.named()}
 	return i.change(ctx, slot, what, act, func(ctx context.Context) error { return h.store(ctx, chain) })
 }
 

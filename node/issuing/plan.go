@@ -151,9 +151,9 @@ func detail(about string, parts []Part) string {
 	return strings.Join(texts, separator)
 }
 
-// PartsIn splits the detail of an act that signs a certificate or a request. Other acts have no parts.
+// PartsIn splits the detail of an act that signs or imports a certificate, or signs a request. Other acts have no parts.
 func PartsIn(act, detail string) (about string, parts []Part) {
-	if act != "certificate.issue" && act != "certificate.request" {
+	if act != "certificate.issue" && act != "certificate.request" && act != "certificate.import" {
 		return detail, nil
 	}
 	texts := strings.Split(detail, separator)
