@@ -1,0 +1,175 @@
+package webconf
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"encoding/pem"
+	"html"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// withRoot returns a node with a root CA in the slot CA, and the root's fingerprint.
+func withRoot(t *testing.T) (*appliance, string) {
+	t.Helper()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	a.slot(t, "CA", cluster.Generated)
+	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
+	if err == nil {
+		err = a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Unit: "PKI", Days: 3650,
+			Terms: issuing.Terms{Permitted: []string{"example.com"}, CRLs: []string{"http://example.com/a.crl", "ldap:///CN=a,DC=example"}}}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a, key.Fingerprint
+}
+
+// requestForCA is a request with a server's name that asks for a CA certificate.
+func requestForCA(t *testing.T) []byte {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: "www.example.com"},
+		ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 19}, Critical: true, Value: []byte{0x30, 3, 1, 1, 0xff}}}}, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return der
+}
+
+func certificateIn(t *testing.T, text string) *x509.Certificate {
+	t.Helper()
+	block, _ := pem.Decode([]byte(text))
+	if block == nil {
+		t.Fatalf("no certificate in %.200q", text)
+	}
+	c, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// hiddenIn returns the hidden fields of a preview, as pairs of name and value.
+func hiddenIn(r reply) (fields []string) {
+	_, form, _ := strings.Cut(r.body, `id="content"`)
+	for _, m := range anyHidden.FindAllStringSubmatch(form, -1) {
+		fields = append(fields, html.UnescapeString(m[1]), html.UnescapeString(m[2]))
+	}
+	return fields
+}
+
+// TestApproversSeeTheCertificate signs a request under a policy. The approval holds for what the approver saw only.
+func TestApproversSeeTheCertificate(t *testing.T) {
+	t.Parallel()
+	a, ca := withRoot(t)
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	sign := paths.Certificate("CA", ca) + "/sign"
+	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestForCA(t)}))
+	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "Nothing was signed: the request asks for a CA certificate")
+	alice.post(sign+"/preview", "request", request, "use", "", "days", "").wants(t, http.StatusUnprocessableEntity, "Choose what the certificate is for")
+	alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "example.org").wants(t, http.StatusUnprocessableEntity, "do not allow DNS:example.org")
+	if r := alice.post(sign+"/preview", "request", "-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----"); strings.Contains(r.body, "c2VjcmV0") || !strings.Contains(r.text(), "contains a private key") {
+		t.Errorf("a private key in place of a request: %s", r.text())
+	}
+
+	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.issue", 1, cluster.SecurityOfficer, nil); err != nil {
+		t.Fatal(err)
+	}
+	content := []string{"CN=www.example.com", "DNS:a.example.com", "not a CA", "30 days from signing", "CN=Example Root CA", ca}
+	preview := alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "a.example.com", "days", "30")
+	preview.wants(t, http.StatusOK, content...)
+	alice.post(sign, append([]string{"days", "31"}, hiddenIn(preview)...)...).wants(t, http.StatusConflict, "would differ from its preview")
+	approval := alice.post(sign, hiddenIn(preview)...).location()
+	bob.get(approval).wants(t, http.StatusOK, content...)
+	bob.follow(bob.approves(approval)).wants(t, http.StatusOK, "alice can run it once")
+	if r := alice.post(sign, "request", request, "use", "tls", "alternative_names", "b.example.com", "days", "30"); !strings.HasPrefix(r.location(), "/approvals/") || r.location() == approval {
+		t.Errorf("the approval holds for another host: %d %s", r.status, r.text())
+	}
+	alice.submits(approval, "now").wants(t, http.StatusOK, "Download certificate", "BEGIN CERTIFICATE")
+	alice.get("/audit?text=a.example.com").wants(t, http.StatusOK, "DNS:a.example.com", "serial number")
+}
+
+// TestRenewalByAPI keeps the fields that a program leaves out, and removes those that it sends empty.
+func TestRenewalByAPI(t *testing.T) {
+	t.Parallel()
+	a, ca := withRoot(t)
+	s, path := newSocket(t, a.web), "/slots/CA/key/"+ca+"/certificate"
+	var before issuing.Status
+	var plan issuing.Plan
+	var after issuing.Certified
+	s.ask(get, path, nil, http.StatusOK, &before)
+	order := map[string]string{"use": "ca", "common_name": "Example Root CA", "organizational_unit": "", "replaces": before.Chain[0].SHA256}
+	s.ask(post, path+"/preview", order, http.StatusOK, &plan)
+	order["planned"] = plan.Digest
+	s.ask(post, path, order, http.StatusOK, &after)
+	if want := "CN=Example Root CA,O=Example"; plan.Subject != want || after.Chain[0].Subject != want || len(after.Warnings) != 1 || !slices.Equal(after.Next.CRLs, before.Next.CRLs) {
+		t.Errorf("planned %s, and got %+v", plan.Subject, after)
+	}
+}
+
+// TestCertificatesInABrowser renews a CA and signs a request with it, each after its preview.
+func TestCertificatesInABrowser(t *testing.T) {
+	t.Parallel()
+	c := newChromium(t)
+	a, ca := withRoot(t)
+	path, b := paths.Certificate("CA", ca), a.loggedIn(t)
+	old := certificateIn(t, b.get(path+"/certificate.pem").body)
+	click := func(button, then string) {
+		t.Helper()
+		c.do(chromedp.Click(chromedp.CSS(button)), chromedp.WaitVisible(chromedp.CSS(then)))
+	}
+	c.do(chromedp.Navigate(a.site.URL+"/login"), chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
+		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS("nav.side")), chromedp.Navigate(a.site.URL+path))
+
+	click("#new > summary", "#certify-excluded_names")
+	c.do(chromedp.SendKeys(chromedp.ID("certify-excluded_names"), "secret.example.com"))
+	click("#new button", "#changes")
+	click(`button[name="change"]`, "#certify-excluded_names")
+	c.check("certificate-renew", twoLooks...)
+	click("#new button", "#changes")
+	c.check("certificate-preview", twoLooks...)
+	click("main form .primary", "#earlier")
+	renewed := certificateIn(t, b.get(path+"/certificate.pem").body)
+	if !slices.Equal(renewed.RawSubject, old.RawSubject) || !slices.Equal(renewed.CRLDistributionPoints, old.CRLDistributionPoints) || !slices.Equal(renewed.ExcludedDNSDomains, []string{"secret.example.com"}) {
+		t.Errorf("%+v was renewed as %+v", old, renewed)
+	}
+
+	file := filepath.Join(t.TempDir(), "www.csr")
+	if err := os.WriteFile(file, requestForCA(t), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	click("#sign > summary", "#sign-file")
+	c.do(chromedp.SetUploadFiles(chromedp.ID("sign-file"), []string{file}))
+	click("#sign button", "#asked")
+	c.check("certificate-request", twoLooks...)
+	if use := evaluate[string](c, `document.getElementById("sign-use").value`); use != "" {
+		t.Errorf("the request has preselected the use %q", use)
+	}
+	c.do(chromedp.SendKeys(chromedp.ID("sign-use"), "TLS"), chromedp.SendKeys(chromedp.ID("sign-alternative_names"), "www.example.com"))
+	click("main form .primary", "#content")
+	c.check("certificate-request-preview", twoLooks[1])
+	click("main form .primary", "#signed")
+	c.check("certificate-signed", twoLooks[0])
+	signed := certificateIn(t, b.get(evaluate[string](c, `document.querySelector("a.primary[download]").pathname`)).body)
+	if signed.IsCA || signed.CheckSignatureFrom(renewed) != nil || signed.VerifyHostname("www.example.com") != nil {
+		t.Errorf("the download is %+v", signed)
+	}
+}
