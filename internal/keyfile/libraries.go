@@ -89,14 +89,14 @@ func (f *file) scanJWK(text []byte) error {
 		set.Keys = append(set.Keys, text)
 	}
 	for _, raw := range set.Keys {
-		var head struct{ Kty, Kid, D string }
+		var head struct{ Kid, N, D, P, Q string }
 		if json.Unmarshal(raw, &head) != nil || head.D == "" {
 			f.instead = "JSON without a private JWK"
 			continue
 		}
 		err := f.add(entry{head.Kid, raw, func() (*Key, error) {
 			var jwk jose.JSONWebKey
-			if len(raw) > 64<<10 { // the library checks numbers of any size
+			if max(len(head.N), len(head.D), len(head.P), len(head.Q)) > maxRSABits/6+4 { // the library computes with numbers of any size
 				return nil, errKey
 			}
 			if err := jwk.UnmarshalJSON(raw); err != nil {
