@@ -3,6 +3,7 @@ package issuing_test
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha1"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -19,6 +20,9 @@ type generator struct {
 	*rand.Rand
 	exotic bool   // it also uses what some verifiers reject
 	base   []byte // the first part of all subjects, which name constraints refer to
+
+	rollover    bool // the first intermediate CA is a new key of the root, so only key identifiers tell them apart
+	constrained bool // a CA above has name constraints
 }
 
 func (g generator) oneIn(n int) bool  { return g.IntN(n) == 0 }
@@ -52,15 +56,19 @@ type member struct {
 func (g generator) hierarchy() []member {
 	g.base = tlv(tagSet, pick(g, attribute{"2.5.4.6", "DE", tagPrintable}, attribute{idDC, "com", tagIA5}, g.attribute("2.5.4.10", "Example")).der())
 	list := make([]member, 2+g.IntN(3))
+	g.rollover = len(list) > 2 && g.rarely(3)
 	for level := range list {
 		m, issuer, below := &list[level], &list[max(level-1, 0)], len(list)-1-level
 		m.key, m.name = g.keyPair(level), g.name(level, below == 0)
+		if g.rollover && level == 1 {
+			m.name = issuer.name
+		}
 		c := certificate{serial: g.serial(level), subject: m.name.der(), issuer: issuer.name.der(), key: m.key.info}
 		if g.rarely(6) {
 			c.issuer = g.respell(issuer.name).der()
 		}
 		m.valid = c // a root refers to it
-		if version1 := (level == 0 || below == 0 && len(m.name.parts) > 0) && g.oneIn(7); !version1 {
+		if version1 := (level == 0 || below == 0 && len(m.name.parts) > 0) && g.oneIn(7); !version1 || g.rollover {
 			c.version, c.extensions = tlv(tagExplicit, number(2)), g.extensions(c, issuer.valid, level, below)
 			if g.rarely(10) {
 				c.uniqueIDs = tlv(tagImplicit|2, []byte{0}, g.bytes(8))
@@ -71,7 +79,8 @@ func (g generator) hierarchy() []member {
 		c.until = pick(g, now.AddDate(0, 0, 2+g.IntN(30)), now.AddDate(1+g.IntN(20), 0, 0), time.Date(2049, 12, 31, 23, 59, 59, 0, time.UTC),
 			time.Date(2050+g.IntN(400), 1, 1, 0, 0, 0, 0, time.UTC), noEnd)
 		m.valid = g.sign(c, issuer.key, how)
-		if m.imported = m.valid; g.oneIn(5) {
+		g.constrained = g.constrained || c.value("2.5.29.30") != nil
+		if m.imported = m.valid; g.oneIn(3) {
 			c.until = now.Add(-time.Hour)
 			m.imported = g.sign(c, issuer.key, how)
 		}
@@ -343,15 +352,18 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 	if !ca || g.oneIn(5) { // NSS is asked about a TLS client
 		add("2.5.29.37", !ca && g.oneIn(4), seq(append(g.subset(purpose(1), purpose(3), purpose(4), oid("1.3.6.1.4.1.32473.3")), purpose(2))...))
 	}
-	if !g.oneIn(5) {
+	if g.rollover || !g.oneIn(5) {
 		add(idKeyID, false, tlv(tagOctets, []byte{byte(level)}, g.bytes(pick(g, 0, 7, 19, 19, 31, 63))))
 	}
 	if level == 0 {
 		issuer.extensions = list
 	}
 	var authority [][]byte
-	if id := issuer.value(idKeyID); id != nil && !g.oneIn(5) {
+	if id := issuer.value(idKeyID); id != nil && (g.rollover || !g.oneIn(5)) {
 		authority = append(authority, tlv(tagImplicit, inside(id)))
+	} else if id == nil && g.rarely(2) { // computed from the key
+		sum := sha1.Sum(inside(children(issuer.key)[1])[1:])
+		authority = append(authority, tlv(tagImplicit, sum[:]))
 	}
 	if g.oneIn(3) {
 		authority = append(authority, tlv(tagExplicit|1, directory(issuer.issuer)), tlv(tagImplicit|2, inside(issuer.serial)))
@@ -359,7 +371,8 @@ func (g generator) extensions(c, issuer certificate, level, below int) (list []e
 	if len(authority) > 0 && (level > 0 || g.oneIn(2)) {
 		add(idAuthority, false, seq(authority...))
 	}
-	if empty := len(inside(c.subject)) == 0; empty || !ca && !g.oneIn(5) || g.oneIn(6) {
+	// Without alternative names, GnuTLS compares the common name with the constraints, also that of a CA.
+	if empty := len(inside(c.subject)) == 0; empty || g.constrained && !g.rarely(2) || !ca && !g.oneIn(5) || g.oneIn(6) {
 		names := g.subset(host("*.Web.Example.COM"), host("www.example.com"), address(10, 1, 2, 3), address(append([]byte{0xfd}, make([]byte, 15)...)...), email("Admin@example.com"))
 		if g.oneIn(4) { // GnuTLS rejects them under name constraints
 			names = append(names, uri("https://id.example.com/a?b=c,d"), directory(seq(g.base, tlv(tagSet, g.attribute("2.5.4.3", "Alias").der()))))

@@ -202,7 +202,12 @@ func (r *renewals) bring() {
 		made, err := r.node.Bring(r.Context(), nodetest.Console, r.slot, issuing.BroughtKey{NewKey: issuing.NewKey{Label: fmt.Sprint("level", level)}, Public: k.public, Carried: must(hsm.Carry(transport, k.private, k.public))})
 		r.check("importing the key", level, err)
 		r.keys[level] = made.Fingerprint
-		r.check("importing the certificate", level, r.node.Import(r.Context(), nodetest.Console, r.slot, made.Fingerprint, chainPEM(r.current[r.IntN(level+1):level+1]...)))
+		top := r.IntN(level + 1)
+		if level == 1 && bytes.Equal(r.current[0].subject, r.current[1].subject) { // alone, it is refused as a root with a wrong signature
+			top = 0
+			r.counts.add("key rollovers")
+		}
+		r.check("importing the certificate", level, r.node.Import(r.Context(), nodetest.Console, r.slot, made.Fingerprint, chainPEM(r.current[top:level+1]...)))
 	}
 }
 
