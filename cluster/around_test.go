@@ -252,7 +252,7 @@ func begunActs(t *testing.T) []string {
 			names = append(names, name)
 		}
 	}
-	if all := strings.Count(source.String(), "acts.Act{"); len(literals) < all {
+	if all := strings.Count(source.String(), "acts.Act{") - strings.Count(source.String(), "acts.Act{}"); len(literals) < all {
 		t.Errorf("%d of %d acts were found", len(literals), all)
 	}
 	return names

@@ -15,13 +15,12 @@ import (
 // confirmView shows what an import changes, and repeats it with the person's consent.
 type confirmView struct {
 	*issuing.Unconfirmed
-	Back      string // the key's certificate page
-	Action    string // below it
-	Button    string
-	Name      string // of the field that says which certificate it is
-	Value     string
-	Replaces  string
-	Multipart bool
+	Back     string // the key's certificate page
+	Action   string // below it
+	Button   string
+	Name     string // of the field that says which certificate it is
+	Value    string
+	Replaces string
 }
 
 // Purpose returns what people call one of cluster.HeldKinds.
@@ -34,7 +33,7 @@ func consentOf(f *form) issuing.Consent {
 // importCertificate takes a certificate as a file or as text.
 func importCertificate(c *call) error {
 	r := c.Request()
-	if err := r.ParseMultipartForm(maxForm); err != nil {
+	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) { // a confirmation or approval repeats it as text
 		return invalid("the form data is malformed")
 	}
 	f := c.readForm("import")
@@ -52,7 +51,7 @@ func importCertificate(c *call) error {
 	slot, fp := c.theKey()
 	err := c.m.Issuing.ImportWith(r.Context(), c.actor, slot, fp, content, consentOf(f))
 	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
-		return c.askToConfirm(confirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "text", Value: u.ChainPEM, Multipart: true})
+		return c.askToConfirm(confirmView{Unconfirmed: u, Action: "import", Button: "Import certificate", Name: "text", Value: u.ChainPEM})
 	}
 	if err != nil {
 		return c.again(f, "file", err, showCertify)

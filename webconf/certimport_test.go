@@ -73,9 +73,9 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	b.upload(page+"/import", "file", "a.crt", good).wants(t, http.StatusSeeOther)
 	asked := b.upload(page+"/import", "file", "a.crt", wrong)
 	asked.wants(t, http.StatusConflict, "Before", "After", "may no longer sign certificates")
-	shown := b.follow(b.uploadFiles(page+"/import", nil, confirmation(asked)...))
+	shown := b.follow(b.post(page+"/import", confirmation(asked)...))
 	shown.wants(t, http.StatusOK, "The certificate was imported.", "Earlier certificates", "Put certificate back")
-	b.uploadFiles(page+"/import", nil, confirmation(asked)...).wants(t, http.StatusUnprocessableEntity, "has changed in the meantime")
+	b.post(page+"/import", confirmation(asked)...).wants(t, http.StatusUnprocessableEntity, "has changed in the meantime")
 
 	earlier := regexp.MustCompile(`/kept/([0-9a-f]{64})\.pem`).FindStringSubmatch(shown.body)
 	if saved := b.get(page + earlier[0]); saved.body != good || !strings.Contains(saved.header.Get("Content-Disposition"), "Issuing-") {
