@@ -248,7 +248,8 @@ func (c *Cluster) Close() error {
 		c.turning.Lock()
 		defer c.turning.Unlock()
 		if p := c.part.Load(); p != nil {
-			if p.raft.State() == raft.Leader && len(p.named(raft.Voter)) > 1 {
+			// A Raft that was shut down as it won an election still says that it leads, and would never answer.
+			if !p.ended() && p.raft.State() == raft.Leader && len(p.named(raft.Voter)) > 1 {
 				if err := p.raft.LeadershipTransfer().Error(); err != nil {
 					c.log.Warn("no other node took over the lead", "error", err)
 				}

@@ -193,7 +193,9 @@ func (w *world) kill(name string) {
 	w.t.Helper()
 	w.isolate(name, true)
 	m := w.gone(name)
-	if err := m.part.Load().raft.Shutdown().Error(); err != nil {
+	p := m.part.Load()
+	p.cancel()
+	if err := p.raft.Shutdown().Error(); err != nil {
 		w.t.Errorf("killing %s: %v", name, err)
 	}
 	m.Close()
