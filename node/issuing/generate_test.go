@@ -432,8 +432,10 @@ func (g generator) nameConstraints() []byte {
 	if g.oneIn(2) {
 		permitted = append(permitted, address(10, 0, 0, 0, 255, 0, 0, 0), address(slices.Concat([]byte{0xfc}, make([]byte, 15), []byte{0xfe}, make([]byte, 15))...))
 	}
-	excluded := g.subset(host("bad.example.com"), host(".example.org"), email("nobody@example.com"), email(".example.org"), uri("bad.example.com"), address(192, 0, 2, 0, 255, 255, 255, 0),
-		directory(seq(g.base, tlv(tagSet, g.attribute("2.5.4.11", "Excluded").der()))))
+	excluded := g.subset(host("bad.example.com"), host(".example.org"), email("nobody@example.com"), email(".example.org"), uri("bad.example.com"), address(192, 0, 2, 0, 255, 255, 255, 0))
+	if g.rarely(2) { // GnuTLS then rejects all certificates below
+		excluded = append(excluded, directory(seq(g.base, tlv(tagSet, g.attribute("2.5.4.11", "Excluded").der()))))
+	}
 	if g.rarely(3) {
 		excluded = append(excluded, principal("@example.org"))
 	}

@@ -24,6 +24,9 @@ type verifier struct {
 }
 
 func startVerifiers(t *testing.T) []verifier {
+	if testing.Short() {
+		t.Skip("needs OpenSSL, GnuTLS, NSS and Java")
+	}
 	for _, program := range []string{"openssl", "certtool", "vfychain", "java"} {
 		hsmtest.Tool(t, program)
 	}
