@@ -67,7 +67,7 @@ func TestImportKeyForm(t *testing.T) {
 	b.post(path, slices.Concat([]string{"label", "again"}, released[2:])...).wants(t, http.StatusUnprocessableEntity, "This key is already in slot", "Choose the file")
 	complete := append(released, "certificates", certificate, "others", "0")
 	b.follow(b.post(path, complete...)).wants(t, http.StatusOK, "The key released is already on node1. Its certificate was imported.", advice)
-	b.post(path, complete...).wants(t, http.StatusUnprocessableEntity, "already exists")
+	b.post(path, complete...).wants(t, http.StatusUnprocessableEntity, "already in slot")
 
 	r = b.follow(b.post(path, withCertificate("early", time.Now().AddDate(0, 1, 0), "")...))
 	r.wants(t, http.StatusOK, "The key early was imported", "The certificates in the file were not imported.", "valid only from", "Keep the file")
