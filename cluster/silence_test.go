@@ -76,6 +76,10 @@ func TestColdStart(t *testing.T) {
 		names := []string{"node1", "node2", "node3"}
 		for i, pause := range []time.Duration{0, 10 * time.Millisecond, 70 * time.Millisecond, time.Second, 10 * time.Second, time.Minute} {
 			w.check()
+			// All at once. If they stop in different terms, Raft's own timeout can start an election that is lost.
+			for _, name := range names {
+				w.isolate(name, true)
+			}
 			for _, name := range names {
 				w.kill(name)
 			}
