@@ -128,8 +128,17 @@ func (s *State) eligible(account Account, a Approval, role string) bool {
 		return false
 	}
 	return slices.ContainsFunc(account.Roles, func(r RoleGrant) bool {
-		return r.Role == role && (len(r.Slots) == 0 || a.Slot != "" && slices.Contains(r.Slots, a.Slot))
+		return r.Role == role && (len(r.Slots) == 0 || a.Slot != "" && slices.Contains(r.Slots, a.Slot) && s.coversSigner(r, a))
 	})
+}
+
+// coversSigner reports whether a role that is limited to some slots includes the one whose CA key is to sign.
+func (s *State) coversSigner(r RoleGrant, a Approval) bool {
+	if a.Act != certificateIssue || s.Protocol() < ProtocolRecords {
+		return true
+	}
+	act, ok := a.Asks().(*BeginAct)
+	return !ok || act.Signer == "" || slices.Contains(r.Slots, act.Signer)
 }
 
 // needs is how many approvals a policy asks for. Whoever asks at a console may have an account as well, and

@@ -104,7 +104,7 @@ func (list CertificateRecords) Trimmed(s *State) CertificateRecords {
 			break
 		}
 		older := list[:len(list)-1].without(func(r CertificateRecord) bool {
-			if count <= maxKept && total <= maxKeptTotal || !ofCAs && r.As != KeptIssued && s.KeyKind(r.Slot, r.Key) == UseCA {
+			if count <= maxKept && (total <= maxKeptTotal || r.size() == 0) || !ofCAs && r.As != KeptIssued && s.KeyKind(r.Slot, r.Key) == UseCA {
 				return false
 			}
 			count, total = count-1, total-r.size()

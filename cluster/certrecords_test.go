@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -109,6 +111,21 @@ func TestChangeOfPurposeNeedsApproval(t *testing.T) {
 					t.Errorf("%s for %s as %s under a policy on %s: %v", act, c.key, c.kind, policy, err)
 				}
 			}
+		}
+	}
+
+	withClient := *s
+	withClient.SigningClients = map[string]SigningClient{"build": {Name: "build", Slot: "payments", Uses: []string{UseOther}}}
+	if !withClient.ChangesPurpose("payments", "new", UseOther) || withClient.ChangesPurpose("payments", "new", UseOCSP) {
+		t.Error("the first certificate of a CA key changes its purpose exactly if a signing client gets the key by it")
+	}
+	signed := certificateAct("two", certificateIssue, "server", UseOther)
+	signed.Signer = "root"
+	data, _ := json.Marshal(signed)
+	request := Approval{Kind: signed.Kind(), Act: certificateIssue, Slot: "payments", Data: data}
+	for slots, may := range map[string]bool{"payments": false, "root": false, "payments root": true, "": true} {
+		if s.eligible(Account{Name: "heidi", Roles: []RoleGrant{{Role: Auditor, Slots: strings.Fields(slots)}}}, request, Auditor) != may {
+			t.Errorf("an approver for the slots %q may approve what a key in another slot signs: %v", slots, !may)
 		}
 	}
 

@@ -6,13 +6,18 @@ import "slices"
 // the key to other clients.
 
 // ChangesPurpose reports whether a certificate for one of KeyKinds changes what a key is for. The first one of a key whose purpose
-// is only a default does not.
+// may be only a default does not, unless a signing client gets the key by it.
 func (s *State) ChangesPurpose(slot, fp, kind string) bool {
 	if s.KeyKind(slot, fp) == kind {
 		return false
 	}
 	if _, master := s.Escrow.Masters[fp]; master || s.formerUse(slot, fp) != "" || len(s.Certificates.Of(slot, fp, KeptPurpose)) > 0 {
 		return true
+	}
+	for _, c := range s.SigningClients { // keys of earlier releases have no record of a chosen purpose
+		if c.Slot == slot && slices.Contains(c.Uses, kind) && !slices.Contains(c.Uses, s.KeyKind(slot, fp)) {
+			return true
+		}
 	}
 	for _, inv := range s.Keys[slot] {
 		for _, h := range []Held{inv.Keys[fp], inv.Gone[fp].Key} {
