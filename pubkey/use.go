@@ -10,7 +10,7 @@ import (
 
 // A Use is what a certificate says that its key is for. Where it says nothing, the key may be for anything else.
 type Use struct {
-	CA   bool // it certifies others (basicConstraints), or is a root of version 1, which cannot say so
+	CA   bool // it certifies others (basicConstraints)
 	OCSP bool // it signs OCSP responses (extendedKeyUsage)
 }
 
@@ -28,18 +28,14 @@ var errNoCertificate = errors.New("not a certificate in DER")
 func UseOfCertificate(der []byte) (u Use, err error) {
 	var whole, tbs, extensions cryptobyte.String
 	in := cryptobyte.String(der)
-	var version int
-	if !in.ReadASN1(&whole, asn1.SEQUENCE) || !whole.ReadASN1(&tbs, asn1.SEQUENCE) || !tbs.ReadOptionalASN1Integer(&version, asn1.Tag(0).Constructed().ContextSpecific(), 0) {
+	if !in.ReadASN1(&whole, asn1.SEQUENCE) || !whole.ReadASN1(&tbs, asn1.SEQUENCE) || !tbs.SkipOptionalASN1(asn1.Tag(0).Constructed().ContextSpecific()) {
 		return u, errNoCertificate
 	}
-	var fields [6]cryptobyte.String
-	for i, tag := range []asn1.Tag{asn1.INTEGER, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE} { // serial number to public key
-		if !tbs.ReadASN1(&fields[i], tag) {
+	for _, tag := range []asn1.Tag{asn1.INTEGER, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE, asn1.SEQUENCE} { // serial number to public key
+		if !tbs.SkipASN1(tag) {
 			return u, errNoCertificate
 		}
 	}
-	issuer, subject := fields[2], fields[4]
-	u.CA = version == 0 && bytes.Equal(issuer, subject) && tbs.Empty()
 	there := false
 	if !tbs.SkipOptionalASN1(asn1.Tag(1).ContextSpecific()) || !tbs.SkipOptionalASN1(asn1.Tag(2).ContextSpecific()) ||
 		!tbs.ReadOptionalASN1(&extensions, &there, asn1.Tag(3).Constructed().ContextSpecific()) || there && !extensions.ReadASN1(&extensions, asn1.SEQUENCE) {
@@ -57,9 +53,11 @@ func UseOfCertificate(der []byte) (u Use, err error) {
 			return u, errNoCertificate
 		}
 		if bytes.Equal(id, basicConstraints) {
-			if content.PeekASN1Tag(asn1.BOOLEAN) && !content.ReadASN1Boolean(&u.CA) {
+			var flag cryptobyte.String // some CAs write true as 1
+			if !content.ReadOptionalASN1(&flag, nil, asn1.BOOLEAN) {
 				return u, errNoCertificate
 			}
+			u.CA = len(flag) == 1 && flag[0] != 0
 			continue
 		}
 		for !content.Empty() {

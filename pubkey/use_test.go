@@ -36,13 +36,6 @@ func TestUseOfCertificate(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
-	// Version 1, which crypto/x509 does not write: a serial number, an algorithm, the issuer, the validity, the subject and a key.
-	for subject, want := range map[byte]Use{'a': {CA: true}, 'b': {}} {
-		der := []byte{0x30, 17, 0x30, 15, 2, 1, 1, 0x30, 0, 0x30, 1, 'a', 0x30, 0, 0x30, 1, subject, 0x30, 0}
-		if got, err := UseOfCertificate(der); got != want || err != nil {
-			t.Errorf("version 1 of %c, issued by a: %+v, %v", subject, got, err)
-		}
-	}
 	for _, der := range [][]byte{nil, {0x30, 0}, []byte("no certificate")} {
 		if _, err := UseOfCertificate(der); err == nil {
 			t.Errorf("%x is taken for a certificate", der)

@@ -134,6 +134,9 @@ func (c *Certificate) IsCA() bool {
 	return c.SelfIssued() && (c.Version == 1 || usage&CertSign != 0)
 }
 
+// OldRoot reports whether the certificate is a CA's only by the lack of basic constraints. Self-signed certificates of servers can look the same.
+func (c *Certificate) OldRoot() bool { return c.IsCA() && !c.Extensions.Has(BasicConstraints) }
+
 // SHA256 returns the certificate's fingerprint in hexadecimal.
 func (c *Certificate) SHA256() string {
 	sum := sha256.Sum256(c.Raw)

@@ -62,6 +62,7 @@ type scan struct {
 	epoch      uint64 // of the module's child
 	held       map[string]cluster.Held
 	newer      map[string]bool // keys that programs of an earlier protocol cannot import
+	undecided  map[string]bool // keys whose certificates do not say what they are for
 	loose      int
 	settled    bool // the cluster knows all of it
 	memo       keyforms.Memo
@@ -175,6 +176,7 @@ func (k *Keys) remember(label string, s *scan, objects hsm.Objects) {
 	s.lost = err == nil && len(transport) == 0 && (s.receives || s.lost)
 	s.receives = len(transport) > 0
 	s.held, s.newer, s.loose = s.memo.Held(objects, s.protocol), keyforms.Newer(objects, s.protocol), objects.Loose
+	s.undecided = keyforms.Undecided(objects)
 	s.data, s.noData = keyforms.HeldData(objects), objects.Unkept.Data
 	s.keyless.found = s.memo.Keyless(objects)
 }
@@ -217,7 +219,7 @@ func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Tok
 			if s.newer[fp] && h.Obstacle == "" {
 				h.Obstacle = coverage.ObstacleUpgrade
 			}
-			h = k.meant(state, label, k.versioned(state, reported, label, s, k.doubts.held(label, h, now)))
+			h = k.meant(state, label, k.versioned(state, reported, label, s, k.doubts.held(label, h, now)), s.undecided[fp])
 			if state.Protocol() < coverage.ProtocolObstacles {
 				h.Obstacle = coverage.ObstacleBefore(h.Obstacle)
 			}
@@ -302,9 +304,9 @@ func (k *Keys) Intend(fingerprint, kind string) {
 	k.intended[fingerprint] = kind
 }
 
-// meant adds to a key without a certificate what it is for, as the cluster knows or somebody has just said.
-func (k *Keys) meant(s *cluster.State, label string, h cluster.Held) cluster.Held {
-	if h.Certificates > 0 || h.Class != cluster.PrivateKey {
+// meant adds what a key is for, as the cluster knows or somebody has just said, if it has no certificate or an undecided one.
+func (k *Keys) meant(s *cluster.State, label string, h cluster.Held, undecided bool) cluster.Held {
+	if h.Certificates > 0 && (!undecided || h.Use != "") || h.Class != cluster.PrivateKey {
 		return h
 	}
 	k.mu.Lock()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -30,6 +31,26 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 	}
 	return kind
 }
+
+// Undecided returns the fingerprints of the keys whose certificates do not say what they are for, because they are old roots. Such a key
+// keeps its purpose.
+func Undecided(o hsm.Objects) map[string]bool {
+	undecided := map[string]bool{}
+	for _, stored := range o.Certificates {
+		if bytes.Contains(stored.DER, basicConstraints) { // as in nearly all, which need no parsing then
+			continue
+		}
+		if c, err := certs.Parse(stored.DER); err == nil && c.OldRoot() {
+			if public, err := pubkey.OfInfo(c.PublicKey); err == nil {
+				undecided[Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})] = true
+			}
+		}
+	}
+	return undecided
+}
+
+// basicConstraints is the identifier of that extension in DER.
+var basicConstraints = []byte{6, 3, 0x55, 0x1d, 0x13}
 
 // Kinds are what the keys of a package are for: by their certificates in it, and otherwise as the cluster knows.
 func Kinds(s *cluster.State, slot string, keys []syncpkg.Key) []string {
