@@ -137,7 +137,7 @@ bench: bench-cluster bench-sizes bench-backup ## these three, and export, import
 	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Signing' -benchtime 1x -timeout 30m ./bench
 
 sim: ## 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100 in each) and SIM_NODES say how large
-	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node
+	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node/keysync
 
 size: ## what the replicated state of the planned size takes, and what is computed from it
 	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./cluster ./node

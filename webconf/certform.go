@@ -57,7 +57,7 @@ func wantedOf(f *form) issuing.Wanted {
 	if text := f.text("path_length"); strings.EqualFold(text, noLimit) {
 		w.PathLength = new(issuing.NoLimit)
 	} else if text != "" {
-		w.PathLength = new(number("path_length", issuing.NoLimit))
+		w.PathLength = new(number("path_length", 0))
 	}
 	for _, field := range issuing.Removable() {
 		if f.Values.Has(field) && f.text(field) == "" {
@@ -75,6 +75,13 @@ func (f *form) filledFrom(proposal *form) *form {
 		}
 	}
 	return f
+}
+
+// dropPrivateKey empties a field into which somebody has pasted a private key, so that no page shows it.
+func (f *form) dropPrivateKey(field string) {
+	if strings.Contains(f.text(field), "PRIVATE KEY") {
+		f.Values.Del(field)
+	}
 }
 
 // AnyOf reports whether one of the fields has an error or a value, so that its section is shown open.

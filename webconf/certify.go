@@ -33,7 +33,12 @@ const (
 	byOthers = "request"
 )
 
-func certifyPage(c *call) error { return showCertify(c, nil) }
+func certifyPage(c *call) error {
+	if signed := c.QueryParam("signed"); signed != "" {
+		return c.showSigned(signed)
+	}
+	return showCertify(c, nil)
+}
 
 func showCertify(c *call, f *form) error { return c.showCertificate(f, false) }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"encoding/base64"
 	"encoding/pem"
 	"html"
 	"net/http"
@@ -39,14 +40,14 @@ func withRoot(t *testing.T) (*appliance, string) {
 	return a, key.Fingerprint
 }
 
-// requestForCA is a request with a server's name that asks for a CA certificate.
-func requestForCA(t *testing.T) []byte {
+// requestNamed returns a request that asks for a CA certificate.
+func requestNamed(t *testing.T, name string) []byte {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: "www.example.com"},
+	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: name},
 		ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 19}, Critical: true, Value: []byte{0x30, 3, 1, 1, 0xff}}}}, key)
 	if err != nil {
 		t.Fatal(err)
@@ -82,17 +83,21 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	a, ca := withRoot(t)
 	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
 	sign := paths.Certificate("CA", ca) + "/sign"
-	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestForCA(t)}))
+	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, "www.example.com")}))
 	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "Nothing was signed: the request asks for a CA certificate")
 	alice.post(sign+"/preview", "request", request, "use", "", "days", "").wants(t, http.StatusUnprocessableEntity, "Choose what the certificate is for")
 	alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "example.org").wants(t, http.StatusUnprocessableEntity, "do not allow DNS:example.org")
-	if r := alice.post(sign+"/preview", "request", "-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----"); strings.Contains(r.body, "c2VjcmV0") || !strings.Contains(r.text(), "contains a private key") {
-		t.Errorf("a private key in place of a request: %s", r.text())
+	for path, field := range map[string]string{sign + "/preview": "request", paths.Certificate("CA", ca) + "/import": "text"} {
+		if r := alice.post(path, field, "-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----"); strings.Contains(r.body, "c2VjcmV0") || !strings.Contains(r.text(), "a private key") {
+			t.Errorf("a private key sent to %s: %s", path, r.text())
+		}
 	}
 
 	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.issue", 1, cluster.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
+	long := requestNamed(t, strings.Repeat("\x01", 11_000))
+	alice.post(sign, "request", base64.StdEncoding.EncodeToString(long), "use", "ca").wants(t, http.StatusUnprocessableEntity, "approvers can be shown 30000")
 	content := []string{"CN=www.example.com", "DNS:a.example.com", "not a CA", "30 days from signing", "CN=Example Root CA", ca}
 	preview := alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "a.example.com", "days", "30")
 	preview.wants(t, http.StatusOK, content...)
@@ -103,7 +108,7 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	if r := alice.post(sign, "request", request, "use", "tls", "alternative_names", "b.example.com", "days", "30"); !strings.HasPrefix(r.location(), "/approvals/") || r.location() == approval {
 		t.Errorf("the approval holds for another host: %d %s", r.status, r.text())
 	}
-	alice.submits(approval, "now").wants(t, http.StatusOK, "Download certificate", "BEGIN CERTIFICATE")
+	alice.follow(alice.submits(approval, "now")).wants(t, http.StatusOK, "Download certificate", "BEGIN CERTIFICATE")
 	alice.get("/audit?text=a.example.com").wants(t, http.StatusOK, "DNS:a.example.com", "serial number")
 }
 
@@ -153,7 +158,7 @@ func TestCertificatesInABrowser(t *testing.T) {
 	}
 
 	file := filepath.Join(t.TempDir(), "www.csr")
-	if err := os.WriteFile(file, requestForCA(t), 0o600); err != nil {
+	if err := os.WriteFile(file, requestNamed(t, "www.example.com"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	click("#sign > summary", "#sign-file")

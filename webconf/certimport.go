@@ -38,6 +38,7 @@ func importCertificate(c *call) error {
 	}
 	f := c.readForm("import")
 	content := []byte(f.text("text"))
+	f.dropPrivateKey("text")
 	if file, _, err := r.FormFile("file"); err == nil {
 		defer file.Close()
 		if content, err = io.ReadAll(file); err != nil {

@@ -53,10 +53,8 @@ func detailParts(act, detail string) splitDetail {
 func shortDetail(act, detail string) string {
 	d := detailParts(act, detail)
 	texts := []string{d.About}
-	for _, p := range d.Parts {
-		if texts = append(texts, p.Name+": "+p.String()); p.Name == "Type" {
-			break
-		}
+	for _, p := range d.Parts[:len(d.Parts)-len(issuing.NotNames(d.Parts))] {
+		texts = append(texts, p.Name+": "+p.String())
 	}
 	return strings.Join(texts, "; ")
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/node/issuing"
@@ -42,9 +43,7 @@ func (c *call) readSignForm() (*form, issuing.Asked, error) {
 	} else if len(content) == 0 {
 		f.fail("file", "Choose the file with the request, or paste its text.")
 	}
-	if strings.Contains(f.text("request"), "PRIVATE KEY") { // never on a page
-		f.Values.Del("request")
-	}
+	f.dropPrivateKey("request")
 	if !f.ok() {
 		return f, issuing.Asked{}, nil
 	}
@@ -57,8 +56,11 @@ func (c *call) readSignForm() (*form, issuing.Asked, error) {
 }
 
 func signingOf(f *form) issuing.Signing {
-	w := wantedOf(f)
-	return issuing.Signing{Request: []byte(f.text("request")), Use: w.Use, Hosts: w.Hosts, Days: w.Days, Terms: w.Terms, Planned: f.text("planned")}
+	w, copies := wantedOf(f), f.text("copy_extensions") != ""
+	if copies { // the form does not propose these, so an empty field is no decision
+		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool { return field == "policies" || strings.HasSuffix(field, "_urls") })
+	}
+	return issuing.Signing{Request: []byte(f.text("request")), Copy: copies, Use: w.Use, Hosts: w.Hosts, Days: w.Days, Terms: w.Terms, Planned: f.text("planned")}
 }
 
 // signProposal is the form before the operator has chosen. A request cannot preselect a CA certificate.
@@ -138,11 +140,28 @@ func signRequest(c *call) error {
 	if err != nil {
 		return c.signAgain(asked, f, err)
 	}
+	if f.text("planned") != "" { // so that reloading the page does not sign again
+		return c.redirect(paths.Certificate(slot, fp) + "?signed=" + signed.SHA256)
+	}
 	st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
 	if err != nil {
 		return err
 	}
 	return c.show(newSignedPage(st, signed))
+}
+
+// showSigned shows one of the last certificates that the key has signed.
+func (c *call) showSigned(sha256 string) error {
+	slot, fp := c.theKey()
+	st, err := c.m.Issuing.Status(c.Request().Context(), slot, fp)
+	if err != nil {
+		return err
+	}
+	kept, err := issuing.FindKept(st.Issued, sha256)
+	if err != nil {
+		return err
+	}
+	return c.show(newSignedPage(st, issuing.Signed{Chain: kept.ChainPEM, SHA256: kept.SHA256, Plan: issuing.Plan{Subject: kept.Subject, Until: kept.Until}}))
 }
 
 type signedView struct {

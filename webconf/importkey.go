@@ -65,7 +65,8 @@ func importKey(c *call) error {
 		}
 	}
 	certificates := readKeyCertificates(f.secret("certificates"), b.Public)
-	if kind := certificates.kind(); kind != "" {
+	if certificates.own != nil {
+		kind := issuing.KindFor(certificates.own, b.Kind)
 		if b.Kind != "" && b.Kind != kind {
 			f.fail("use", "The certificate in the file is for another use: %s. Import the key for the use in its certificate.", purposeWords[kind])
 			return showImportKey(c, f)

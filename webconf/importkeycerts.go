@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/pubkey"
@@ -33,20 +32,6 @@ func readKeyCertificates(text string, public []byte) (k keyCertificates) {
 		}
 	}
 	return k
-}
-
-// kind is what the key is for according to its certificate, or "" if it has none.
-func (k keyCertificates) kind() string {
-	if k.own == nil {
-		return ""
-	}
-	switch use, err := pubkey.UseOfCertificate(k.own.Raw); {
-	case err == nil && use.CA:
-		return cluster.UseCA
-	case err == nil && use.OCSP:
-		return cluster.UseOCSP
-	}
-	return cluster.UseOther
 }
 
 // store imports the certificates for a key that was just imported. It returns how many of them the token has afterwards, and sentences

@@ -7,7 +7,6 @@ export const bytes = (...parts) => {
   for (const p of parts) { all.set(p, at); at += p.length; }
   return all;
 };
-const number = (n) => new Uint8Array([n >>> 24, n >>> 16, n >>> 8, n]);
 export const toBase64 = (b) => btoa(Array.from(b, (c) => String.fromCharCode(c)).join(""));
 export const fromBase64 = (s) => Uint8Array.from(atob(s), (c) => c.charCodeAt(0));
 

@@ -74,6 +74,12 @@ func wantedFlags(c *cobra.Command, w *issuing.Wanted) {
 func previewFlags(c *cobra.Command, dryRun *bool, planned *string) {
 	c.Flags().BoolVar(dryRun, "dry-run", false, "show the certificate, and sign nothing")
 	c.Flags().StringVar(planned, "planned", "", "sign only the certificate with this `digest` from --dry-run")
+	c.PreRunE = func(*cobra.Command, []string) error {
+		if c.Flags().Changed("planned") && *planned == "" {
+			return errors.New("--planned is empty: give the digest that --dry-run shows")
+		}
+		return nil
+	}
 }
 
 // withProposal completes the flags. For a first certificate, what they leave out is as the daemon proposes.
@@ -166,14 +172,27 @@ import-certificate". If the key has a certificate, the request has its subject a
 				return err
 			}
 			made, err := post[map[string]string](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/request", withProposal(c, w, before))
-			if err == nil {
-				_, err = io.WriteString(a.out, made["request"])
+			if err != nil {
+				return err
 			}
+			if len(before.Chain) > 0 && before.Chain[0].CA && !hasSubject(made["request"], before.Chain[0].Subject) {
+				fmt.Fprintln(a.err, "Warning: The subject changes. The certificates that this CA has issued will not verify under a certificate for this request.")
+			}
+			if before.SerialNamed {
+				fmt.Fprintf(a.err, "Warning: Certificates that this CA has issued appear to name its serial number. Ask the issuer to keep it: %s.\n", before.Chain[0].Serial)
+			}
+			_, err = io.WriteString(a.out, made["request"])
 			return err
 		},
 	}
 	wantedFlags(c, &w)
 	return c
+}
+
+// hasSubject reports whether a request in PEM is for a subject.
+func hasSubject(request, subject string) bool {
+	asked, err := issuing.ReadRequest([]byte(request))
+	return err == nil && slices.ContainsFunc(asked.Parts, func(p issuing.Part) bool { return p.Name == "Subject" && p.Values[0] == subject })
 }
 
 func (a *app) keysSignRequest() *cobra.Command {
@@ -210,6 +229,7 @@ decides these, and may get a CA certificate: look at a request from someone else
 	}
 	termsFlags(c, &s.Use, &s.Hosts, &s.Terms)
 	previewFlags(c, &dryRun, &s.Planned)
+	c.Flags().BoolVar(&s.Copy, "copy-extensions", false, "start from all extensions of the request, for example to renew another CA")
 	c.Flags().IntVar(&s.Days, "days", 0, "`days` for which the certificate is valid")
 	return a.dataFlag(c)
 }

@@ -49,13 +49,20 @@ func TestCertifyCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.refuses("would differ from its preview", "", strings.Fields(sign+" --permit example.org --planned "+plan.Digest)...)
+	n.refuses("--planned is empty", "", strings.Fields(sign+" --planned=")...)
 	save(chain, sign+" --planned "+plan.Digest)
 	run("keys import-certificate IssuingCA issuing " + chain)
+
+	key := filepath.Join(dir, "key.pem")
+	if err := os.WriteFile(key, []byte("-----BEGIN EC PRIVATE KEY-----\nMAMCAQE=\n-----END EC PRIVATE KEY-----\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n.refuses(key+" contains a private key", "", "keys", "import-certificate", "IssuingCA", "issuing", key)
 
 	const renew = "keys certify IssuingCA issuing --replace"
 	run(renew+" --unit= --permit= --crl-url= --dry-run", "Subject CN=Issuing (before: CN=Issuing,OU=PKI)", "Name constraints none (before: permitted DNS:example.com)",
 		"CRL addresses none (before: ldap:///CN=Root,DC=example)", "Warning The subject changes")
 	run(renew, "Subject CN=Issuing,OU=PKI", "Issuer CN=Root")
 	run("slots deactivate RootCA")
-	n.refuses(`whose key is in slot "RootCA" on node1`, "", strings.Fields(renew)...)
+	n.refuses(`whose key is in the closed slot "RootCA"`, "", strings.Fields(renew)...)
 }

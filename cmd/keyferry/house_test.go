@@ -53,7 +53,7 @@ var house = map[string][]string{
 	"node/journal":             {"cluster", "node/store"},
 	"node/keyforms":            {"cluster", "hsm", "identity", "internal/certs", "internal/entries", "internal/reconcile", "node/acts", "node/coverage", "pubkey", "syncpkg"},
 	"node/tokens":              {"hsm", "identity", "node/acts"},
-	"node/coverage":            {"cluster", "hsm", "identity", "internal/entries", "internal/reconcile", "node/acts", "syncpkg"},
+	"node/coverage":            {"cluster", "hsm", "identity", "internal/certs", "internal/entries", "internal/reconcile", "node/acts", "pubkey", "syncpkg"},
 	"node/nodekey":             {"cluster", "node/acts", "node/store"},
 	"node/people":              {"cluster", "identity", "node/acts", "node/store"},
 	"node/codefiles":           {"cluster"},

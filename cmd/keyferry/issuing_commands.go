@@ -1,14 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"slices"
+	"strings"
 
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/spf13/cobra"
 )
@@ -67,6 +71,9 @@ func readCertificateFile(path string) ([]byte, error) {
 	if err == nil && len(b) > most {
 		err = fmt.Errorf("%s is too large for a file with certificates", path)
 	}
+	if err == nil && bytes.Contains(identity.PEM(b), []byte("PRIVATE KEY-----")) { // which must not reach the daemon
+		err = fmt.Errorf("%s contains a private key: use a copy without it, or \"keyferry keys import\" to import the key", path)
+	}
 	return b, err
 }
 
@@ -118,7 +125,11 @@ func (a *app) showCertificate(s issuing.Status, err error) error {
 		c := s.Chain[0]
 		row("Subject", c.Subject)
 		for _, h := range c.Hosts {
-			row("Host", h)
+			if strings.ContainsAny(h, "@:") && net.ParseIP(h) == nil {
+				row("Alternative name", h)
+			} else {
+				row("Host", h)
+			}
 		}
 		for _, issuer := range s.Chain[1:] {
 			row("Issuer", issuer.Subject)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -13,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/internal/keyfile"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/pubkey"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
 )
@@ -38,6 +38,9 @@ its backups afterwards. If the file needs a password, it is read from the termin
 			}
 			key, err := keyfile.Read(args[1], choice, func(prompt string) ([]byte, error) {
 				list, err := a.secrets(prompt)
+				if errors.Is(err, io.EOF) {
+					return nil, errors.New("the file needs a password: enter it on a terminal, or pass it on standard input")
+				}
 				if err != nil {
 					return nil, err
 				}
@@ -48,7 +51,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 			}
 			defer clear(key.Private)
 			if len(key.Own) > 0 {
-				kind := kindOfCertificate(key.Own[0])
+				kind := issuing.KindFor(key.Own[0], b.Kind)
 				if b.Kind = cmp.Or(b.Kind, kind); b.Kind != kind && slices.Contains(cluster.KeyKinds(), b.Kind) && !consent.Confirm {
 					return fmt.Errorf("nothing was imported: the certificate in the file is for the use %q, and the certificate decides. Leave out --use %s", kind, b.Kind)
 				}
@@ -101,17 +104,6 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 		fmt.Fprintln(a.out, "The file limits the key to RSA-PSS. In the HSM, it is an ordinary RSA key without that limit.")
 	}
 	return made.Fingerprint, nil
-}
-
-// kindOfCertificate returns what the key of a certificate is for.
-func kindOfCertificate(c *certs.Certificate) string {
-	switch use, err := pubkey.UseOfCertificate(c.Raw); {
-	case err == nil && use.CA:
-		return cluster.UseCA
-	case err == nil && use.OCSP:
-		return cluster.UseOCSP
-	}
-	return cluster.UseOther
 }
 
 // importCertificatesOf stores the chain of a key, and says what became of each certificate in its file.

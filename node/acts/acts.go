@@ -40,7 +40,7 @@ type Act struct {
 	Signer string         // slot with whose CA key it signs, where that is not the key itself
 	Escrow string         // fingerprint of the master escrow key for which it wraps a key
 
-	Unabridged bool   // the audit log gets more of Detail than one line
+	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
 	Outcome    string // what the record of its success says; unlike Detail, approvals do not cover it
 }
 
@@ -90,6 +90,9 @@ const mostWhole = 30_000
 
 // Do runs f between the two records of an act. Without the first there is no act.
 func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
+	if act.Unabridged && len(act.Detail) > mostWhole && a.h.State().CoveredAct(act.Name) {
+		return Refuse("nothing was done: describing this takes %d bytes, and approvers can be shown %d. Use fewer or shorter names", len(act.Detail), mostWhole)
+	}
 	return a.run(ctx, act.Actor, act.Begin(""), act.Outcome, f)
 }
 

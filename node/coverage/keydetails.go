@@ -3,7 +3,6 @@ package coverage
 import (
 	"bytes"
 	"crypto/sha256"
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +10,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/pubkey"
 )
 
 // KeyDetails is all that is known of one key.
@@ -88,14 +89,15 @@ func HeldIn(s *cluster.State, slot, fingerprint string) (cluster.Held, error) {
 // Describe reads a certificate that another program has put beside a key.
 func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 	d := KeyCert{Here: true, Label: c.Label, SHA256: fmt.Sprintf("%x", sha256.Sum256(c.DER))}
-	x, err := x509.ParseCertificate(c.DER)
+	x, err := certs.Parse(c.DER)
 	if err != nil {
 		d.Problem = "it cannot be read: " + acts.Line(err.Error())
 		return d
 	}
-	d.Subject, d.Issuer, d.Serial = acts.Line(x.Subject.String()), acts.Line(x.Issuer.String()), x.SerialNumber.Text(16)
+	d.Subject, d.Issuer, d.Serial = acts.Line(x.Subject.String()), acts.Line(x.Issuer.String()), x.Serial.Text(16)
 	d.From, d.Until = x.NotBefore.UTC(), x.NotAfter.UTC()
-	d.Foreign = len(key.Public) > 0 && bytes.Equal(c.ID, key.ID) && !bytes.Equal(x.RawSubjectPublicKeyInfo, key.Public)
+	public, err := pubkey.OfInfo(x.PublicKey)
+	d.Foreign = len(key.Public) > 0 && bytes.Equal(c.ID, key.ID) && (err != nil || !bytes.Equal(public.DER(), key.Public))
 	return d
 }
 

@@ -36,7 +36,7 @@ func (i *Issuing) Preview(ctx context.Context, actor cluster.Actor, slot, finger
 	if err != nil {
 		return Plan{}, err
 	}
-	return d.plan(), nil
+	return i.preview(actor, slot, d)
 }
 
 // Issue is Certify without the plan.
@@ -53,13 +53,9 @@ func (i *Issuing) Certify(ctx context.Context, actor cluster.Actor, slot, finger
 	if err != nil {
 		return Plan{}, err
 	}
-	act, err := d.act(actor, h.about(), o.Planned)
+	act, err := d.act(actor, o.Planned)
 	if err != nil {
 		return Plan{}, err
-	}
-	act.Kinds, act.Key = []string{kindOfUse(useOf(d.cert))}, h.named()
-	if !d.self {
-		act.Signer = d.by.slot
 	}
 	return d.plan(), i.change(ctx, slot, "a certificate was created", act, func(ctx context.Context) error {
 		chain, err := d.sign()
@@ -108,6 +104,9 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 	if err != nil {
 		return h, nil, err
 	}
+	if !d.self && d.cert.OldRoot() { // below another CA it has to say that it is one
+		d.cert.Extensions = withProfile(d.cert.Extensions, ForCA, NoLimit)
+	}
 	if !d.cert.Extensions.Has(certs.SubjectKeyID) && (d.old == nil || d.cert.IsCA() && !d.old.IsCA()) {
 		d.cert.Extensions = d.cert.Extensions.With(certs.NewKeyID(certs.KeyIDOf(d.cert.PublicKey)))
 	}
@@ -119,6 +118,10 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 	}
 	if d.old != nil {
 		d.explainRenewal()
+	}
+	d.record = acts.Act{Detail: h.about(), Kinds: []string{h.kindWith(d.cert)}, Key: h.named()}
+	if !d.self {
+		d.record.Signer = d.by.slot
 	}
 	return h, d, nil
 }

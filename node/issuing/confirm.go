@@ -43,6 +43,9 @@ var keysFor = map[string]string{cluster.UseCA: "a CA key", cluster.UseOCSP: "an 
 
 // purposeOf returns what the cluster takes the key for once it has c.
 func (h held) purposeOf(c *certs.Certificate) string {
+	if c.OldRoot() {
+		return h.purpose()
+	}
 	return cmp.Or(keyforms.KindOf(h.key, []hsm.Certificate{{ID: h.key.ID, DER: c.Raw}}), cluster.UseOther)
 }
 
@@ -103,8 +106,12 @@ func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate
 		list = append(list, fmt.Sprintf("this certificate may not be self-signed as it claims: %v", err))
 	}
 	if old.IsCA() {
+		list = append(list, breaks(old, c)...)
 		issued, err := i.issuedBy(h)
-		return append(list, breaks(old, c, issued)...), err
+		if serialNamed(old, issued) && (old.Serial.Cmp(c.Serial) != 0 || !old.Issuer.Equal(c.Issuer)) {
+			list = append(list, fmt.Sprintf("certificates that the key has issued appear to name the serial number of the current certificate, %x, so they do not verify under the new one", old.Serial))
+		}
+		return list, err
 	}
 	return list, nil
 }
@@ -135,8 +142,8 @@ func (i *Issuing) issuedBy(h held) ([]*certs.Certificate, error) {
 	}), err
 }
 
-// breaks returns the reasons why certificates that were issued under old may not verify under c.
-func breaks(old, c *certs.Certificate, issued []*certs.Certificate) (list []string) {
+// breaks returns the reasons why certificates that were issued under old may not verify under c, apart from the serial number.
+func breaks(old, c *certs.Certificate) (list []string) {
 	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
 	if usage, limited := c.Extensions.KeyUsage(); !c.IsCA() || limited && usage&certs.CertSign == 0 {
 		return []string{"the key may no longer sign certificates, so those that it has issued do not verify under the new certificate"}
@@ -145,7 +152,7 @@ func breaks(old, c *certs.Certificate, issued []*certs.Certificate) (list []stri
 	case !old.Subject.Equal(c.Subject):
 		add("the subject changes from %s to %s, so certificates that the key has issued do not verify under the new certificate", old.Subject, c.Subject)
 	case !bytes.Equal(old.Subject, c.Subject):
-		add("the subject is encoded differently, so some programs do not find the issuer of certificates that the key has issued")
+		add("the subject is spelled or encoded differently, so some programs do not find the issuer of certificates that the key has issued")
 	}
 	if was, is := old.Extensions.KeyID(), c.Extensions.KeyID(); len(was) > 0 && !bytes.Equal(was, is) {
 		add("the key identifier changes from %x to %s, so programs may reject certificates that the key has issued", was, cmp.Or(fmt.Sprintf("%x", is), "none"))
@@ -156,12 +163,6 @@ func breaks(old, c *certs.Certificate, issued []*certs.Certificate) (list []stri
 	was, _ := old.Extensions.Get(certs.NameConstraints)
 	if is, has := c.Extensions.Get(certs.NameConstraints); has && !bytes.Equal(was.Value, is.Value) {
 		add("the name constraints change, so programs reject issued certificates with names outside of them")
-	}
-	for _, one := range issued {
-		if a := one.Extensions.Authority(); !(certs.Authority{Issuer: a.Issuer, Serial: a.Serial}).Matches(c) {
-			add("issued certificates such as that of %s name the serial number of the current certificate, so they do not verify under the new one", one.Subject)
-			break
-		}
 	}
 	return list
 }

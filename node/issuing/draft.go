@@ -33,6 +33,7 @@ type draft struct {
 	keptSerial bool
 
 	notes, warnings []string
+	record          acts.Act // what its act says besides the certificate
 }
 
 func (d *draft) note(format string, args ...any) {
@@ -95,7 +96,7 @@ func (d *draft) issuer() *certs.Certificate {
 // sameIssuer reports whether the draft renews a certificate that the same key signed under the same name.
 func (d *draft) sameIssuer() bool {
 	if d.self {
-		return d.old != nil && d.old.SelfSigned() && d.old.Issuer.Equal(d.cert.Subject)
+		return d.old != nil && d.old.SelfSigned() && bytes.Equal(d.old.Subject, d.cert.Subject)
 	}
 	return d.old != nil && issuedBy(d.old, d.issuer())
 }

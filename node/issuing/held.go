@@ -3,6 +3,7 @@ package issuing
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -133,7 +134,7 @@ func (h held) store(ctx context.Context, chain []*certs.Certificate) error {
 		}
 	}
 	for _, c := range chain[1:] { // first, so that no program finds the certificate without them
-		a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: c.Extensions.KeyID(), Label: clipped(c.Subject.CommonName(), maxCommonName), DER: c.Raw})
+		a.Like.Certificates = append(a.Like.Certificates, hsm.Certificate{ID: h.issuerID(c), Label: clipped(c.Subject.CommonName(), maxCommonName), DER: c.Raw})
 	}
 	a.Like.Certificates = append(a.Like.Certificates, own)
 	a.Like.PublicStored.Subject = chain[0].Subject
@@ -144,6 +145,19 @@ func (h held) store(ctx context.Context, chain []*certs.Certificate) error {
 		h.node.stored(ctx, h)
 	}
 	return nil
+}
+
+// issuerID returns the ID with which an issuer is stored: its key identifier, unless it would then become the certificate of
+// another key on the token, with none of the checks of an import for that key.
+func (h held) issuerID(c *certs.Certificate) []byte {
+	id := c.Extensions.KeyID()
+	taken := slices.ContainsFunc(h.objects.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, id) })
+	there := slices.ContainsFunc(h.objects.Certificates, func(o hsm.Certificate) bool { return bytes.Equal(o.ID, id) && bytes.Equal(o.DER, c.Raw) })
+	if taken && !there {
+		sum := sha256.Sum256(c.Raw)
+		return sum[:20]
+	}
+	return id
 }
 
 // alias returns the label for the key's certificate. Java names the key by it, so it is that of the certificate before.

@@ -343,7 +343,7 @@ func (r *renewals) renewByRequest(level int) {
 		s := cmp.Or(k.only, &scheme{digest: digests[0], salt: digests[0].size})
 		args = append(args, "-"+s.name, "-sigopt", fmt.Sprint("rsa_pss_saltlen:", s.salt))
 	}
-	if original, current := r.named(level); original || current {
+	if original, current := r.named(level); original || current || r.status(level).SerialNamed { // as Keyferry advises
 		var serial *big.Int
 		must(asn1.Unmarshal(old.serial, &serial))
 		args = append(args, "-set_serial", serial.String())

@@ -107,8 +107,11 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 		about += ", which becomes " + keysFor[h.purposeOf(own)]
 	}
 	// Approvals are bound to the detail, which therefore names the exact certificate.
-	parts := slices.Insert(partsOf(own), 1, Part{Name: "SHA-256", Values: []string{own.SHA256()}}, Part{Name: "Serial number", Values: []string{own.Serial.Text(16)}},
+	parts := slices.Insert(partsOf(own), 2, Part{Name: "SHA-256", Values: []string{own.SHA256()}}, Part{Name: "Serial number", Values: []string{own.Serial.Text(16)}},
 		Part{Name: "Valid until", Values: []string{day(own.NotAfter)}}, Part{Name: "Issuer", Values: []string{own.Issuer.String()}})
+	for _, c := range chain[1:] {
+		parts = append(parts, Part{Name: "With issuer", Values: []string{c.Subject.String(), "SHA-256 " + c.SHA256()}})
+	}
 	act := acts.Act{Actor: actor, Name: "certificate.import", Detail: detail(about, parts), Unabridged: true, Kinds: []string{h.purposeOf(own)}, Key: h.named()}
 	return i.change(ctx, slot, what, act, func(ctx context.Context) error { return h.store(ctx, chain) })
 }
@@ -124,9 +127,13 @@ func (h held) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certi
 		}
 	}
 	issuersOnly := own == nil
+	// An end entity's certificate, or one from the key's own issuer, shows that the file is the answer to another request.
+	foreign := slices.IndexFunc(brought, func(c *certs.Certificate) bool {
+		return !h.isAbove(c) && (!c.IsCA() || len(h.chain) > 0 && c.Issuer.Equal(h.chain[0].Issuer))
+	})
 	switch {
-	case issuersOnly && !slices.ContainsFunc(brought, h.isAbove):
-		return nil, acts.Refuse("this certificate is for another key: %s. The key %s needs one that was issued for its own request", brought[0].Subject, h.key.Name())
+	case issuersOnly && (foreign >= 0 || !slices.ContainsFunc(brought, h.isAbove)):
+		return nil, acts.Refuse("this certificate is for another key: %s. The key %s needs one that was issued for its own request", brought[max(foreign, 0)].Subject, h.key.Name())
 	case issuersOnly:
 		own = h.chain[0]
 	case early(own):

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/certs"
 )
 
 // What a key is for decides whether a slot takes it. People say so when they create a key; later its certificate does.
@@ -23,9 +24,13 @@ func (i *Issuing) kind(slot, said string, use func(kind string) string) (string,
 	return said, nil
 }
 
-// kindOfUse is what a key is for that has a certificate for a use.
-func kindOfUse(use string) string {
-	switch use {
+// KindFor returns what a key is for that is imported with a certificate. The certificate decides, but that of an old root only where
+// nobody has chosen.
+func KindFor(c *certs.Certificate, chosen string) string {
+	if c.OldRoot() && chosen != "" {
+		return chosen
+	}
+	switch useOf(c) {
 	case ForCA:
 		return cluster.UseCA
 	case ForOCSP:
@@ -33,3 +38,6 @@ func kindOfUse(use string) string {
 	}
 	return cluster.UseOther
 }
+
+// kindWith returns what a key is for with a certificate that is not signed yet.
+func (h held) kindWith(c *certs.Certificate) string { return KindFor(c, h.purpose()) }

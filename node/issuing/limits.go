@@ -1,6 +1,7 @@
 package issuing
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -88,6 +89,28 @@ func (d *draft) checkConstraints(ca *certs.Certificate) error {
 		d.warn("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(purposes))
 	}
 	return nil
+}
+
+// exceeded says why programs reject a chain because of the limits of a CA in it, or returns "".
+func exceeded(chain []*certs.Certificate) string {
+	for at, ca := range chain {
+		between := 0
+		for below, c := range chain[:at] {
+			if below > 0 && c.SelfIssued() {
+				continue // another key of the same CA, to which no limits apply
+			}
+			if outside := c.Exceeds(ca).Outside; len(outside) > 0 {
+				return fmt.Sprintf("the name constraints of %s do not allow %s, so programs reject the certificate", ca.Subject, some(outside))
+			}
+			if below > 0 {
+				between++
+			}
+		}
+		if limit := ca.Extensions.PathLength(); limit != NoLimit && between > limit {
+			return fmt.Sprintf("the chain has more CAs below %s than its path length of %d allows, so programs reject the certificate", ca.Subject, limit)
+		}
+	}
+	return ""
 }
 
 // some lists the first few of many.

@@ -53,21 +53,29 @@ func (p Part) String() string {
 	return text
 }
 
-// partsOf describes what a certificate says about its key: the names first, since the audit log may keep only the beginning.
+// partsOf describes what a certificate says about its key: the type and the names first, since the audit log may keep only the beginning.
 func partsOf(c *certs.Certificate) []Part {
 	kind := "not a CA"
 	if c.IsCA() {
 		kind = "CA: can certify other keys"
 	}
-	parts := []Part{{Name: "Subject", Values: []string{cmp.Or(c.Subject.String(), "empty")}}, {Name: "Type", Values: []string{kind}}}
+	parts := []Part{{Name: "Type", Values: []string{kind}}, {Name: "Subject", Values: []string{cmp.Or(c.Subject.String(), "empty")}}}
 	for _, f := range c.Describe() {
 		at := len(parts)
 		if f.Name == certs.ExtensionName(certs.AlternativeNames) {
-			at = 1
+			at = 2
 		}
 		parts = slices.Insert(parts, at, Part{Name: f.Name, Values: f.Values, Critical: f.Critical})
 	}
 	return append(parts, Part{Name: "Public key", Values: certs.DescribeKey(c.PublicKey)})
+}
+
+// NotNames returns the parts that follow the type, the subject and the alternative names.
+func NotNames(parts []Part) []Part {
+	for len(parts) > 0 && slices.Contains([]string{"Type", "Subject", certs.ExtensionName(certs.AlternativeNames)}, parts[0].Name) {
+		parts = parts[1:]
+	}
+	return parts
 }
 
 // compared marks what differs from an old certificate, and adds what only that has.
@@ -95,7 +103,7 @@ func described(c *certs.Certificate, self bool, validity, serial string) []Part 
 		issuer = "itself (self-signed)"
 	}
 	parts := partsOf(c)
-	at := 1 + slices.IndexFunc(parts, func(p Part) bool { return p.Name == "Type" })
+	at := len(parts) - len(NotNames(parts))
 	parts = slices.Insert(parts, at, Part{Name: "Validity", Values: []string{validity}}, Part{Name: "Issuer", Values: []string{issuer}})
 	return append(parts, Part{Name: "Serial number", Values: []string{serial}}, Part{Name: "Signature algorithm", Values: []string{certs.AlgorithmName(c.Algorithm)}})
 }
@@ -123,17 +131,33 @@ func (d *draft) plan() Plan {
 func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // act returns the act that signs the draft. planned is the digest of the plan that its author saw, or "".
-func (d *draft) act(actor cluster.Actor, about, planned string) (acts.Act, error) {
+func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
 	p := d.plan()
 	if planned != "" && planned != p.Digest {
 		return acts.Act{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the certificate would differ from its preview, because the input or the issuer's certificate has changed. Preview it again"})
 	}
-	parts := p.Parts
+	parts, about := p.Parts, d.record.Detail+", signed with key "+acts.Short(keyforms.Fingerprint(d.by.key))
 	for _, w := range p.Warnings {
 		parts = append(parts, Part{Name: "Warning", Values: []string{w}})
 	}
-	return acts.Act{Actor: actor, Name: "certificate.issue", Unabridged: true, Detail: detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}})),
-		Outcome: fmt.Sprintf("serial number %x, valid from %s until %s", d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))}, nil
+	act := d.record
+	act.Actor, act.Name, act.Unabridged = actor, "certificate.issue", true
+	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))
+	act.Outcome = fmt.Sprintf("serial number %x, valid from %s until %s", d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))
+	return act, nil
+}
+
+// preview returns the plan of a draft, unless the slots would refuse to sign it.
+func (i *Issuing) preview(actor cluster.Actor, slot string, d *draft) (Plan, error) {
+	act, err := d.act(actor, "")
+	if err != nil {
+		return Plan{}, err
+	}
+	act.Object = "slot/" + slot
+	if err := i.h.State().CheckUses(act.Begin(""), actor); err != nil {
+		return Plan{}, err
+	}
+	return d.plan(), nil
 }
 
 // separator is between the parts in the detail of an act. No value can imitate it.

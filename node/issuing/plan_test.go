@@ -12,6 +12,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -103,7 +104,7 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 		t.Fatalf("recorded as %+v", records)
 	}
 	_, parts := PartsIn(records[0].Act, records[0].Detail)
-	if len(parts) != len(plan.Parts)+1 || !strings.Contains(parts[1].String(), "DNS:z.example.com") || !strings.Contains(records[0].Detail, root) {
+	if len(parts) != len(plan.Parts)+1 || !strings.Contains(parts[2].String(), "DNS:z.example.com") || !strings.Contains(records[0].Detail, root) {
 		t.Errorf("the audit log has %s", records[0].Detail)
 	}
 }
@@ -129,8 +130,9 @@ func TestRenewalChangesWhatIsAsked(t *testing.T) {
 		{Order{}, "Validity, Serial number", "If issued certificates name this CA's serial number"},
 		{Order{Wanted: i.status(t, ca).Next, Serial: KeepSerial}, "Validity", "serial number is kept"},
 		{Order{Wanted: Wanted{Terms: Terms{Remove: []string{"crl_urls"}}}}, "Validity, Serial number, CRL addresses", ""},
-		{Order{Wanted: Wanted{Terms: Terms{PathLength: new(0)}}}, "Validity, Basic constraints, Serial number", "limits change"},
+		{Order{Wanted: Wanted{Terms: Terms{PathLength: new(0)}}}, "Validity, Basic constraints, Serial number", "path length is reduced"},
 		{Order{Wanted: Wanted{Terms: Terms{Remove: []string{"organizational_unit"}}}}, "Subject, Validity, Serial number", "The subject changes"},
+		{Order{Wanted: Wanted{Name: "ISSUING"}}, "Subject, Validity, Serial number", "spelled or encoded differently"},
 		{Order{Wanted: Wanted{Days: 5}}, "Validity, Serial number", "ends before the current one"},
 		{Order{SelfSigned: true}, "Validity, Issuer, Issuer's key identifier, Serial number", "addresses of its old issuer"},
 	} {
@@ -155,7 +157,12 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		chain, err := elsewhere.Sign(t.Context(), nodetest.Console, "CA", root, request, 100)
+		s := Signing{Request: request, Days: 100, Copy: len(issued) > 0}
+		if !s.Copy {
+			s.PathLength, s.CRLs = new(1), []string{"http://example.com/root.crl"}
+		}
+		signed, err := elsewhere.SignRequest(t.Context(), nodetest.Console, "CA", root, s)
+		chain := signed.Chain
 		if err == nil {
 			err = i.Import(t.Context(), nodetest.Console, "CA", ca, []byte(chain))
 		}
@@ -167,7 +174,7 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 			t.Errorf("a renewal here: %v", err)
 		}
 	}
-	if a, b := issued[0], issued[1]; !bytes.Equal(a.RawSubject, b.RawSubject) || !bytes.Equal(a.SubjectKeyId, b.SubjectKeyId) || !slices.Equal(b.PermittedDNSDomains, []string{"example.com"}) {
+	if a, b := issued[0], issued[1]; !bytes.Equal(a.RawSubject, b.RawSubject) || !reflect.DeepEqual(a.Extensions, b.Extensions) || !slices.Equal(b.PermittedDNSDomains, []string{"example.com"}) {
 		t.Errorf("%+v became %+v", a, b)
 	}
 }
@@ -230,6 +237,16 @@ func TestOperatorDecides(t *testing.T) {
 		if said := signed.Plan.text(); !strings.Contains(said, "asks for a CA certificate") || !strings.Contains(said, "Extension 1.2.3") {
 			t.Errorf("it says %s", said)
 		}
+	}
+	if _, err := i.SignRequest(t.Context(), nodetest.Console, "CA", root, Signing{Request: der, Use: ForTLS, Copy: true}); Field(err) != "copy_extensions" {
+		t.Errorf("copying the extensions of a CA into a server's certificate: %v", err)
+	}
+	inBER, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: subject, ExtraExtensions: []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 5, 29, 19}, Value: []byte{0x30, 0x80, 1, 1, 0xff, 0, 0}}}}, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if signed, err := i.SignRequest(t.Context(), nodetest.Console, "CA", root, Signing{Request: inBER, Use: ForTLS, Copy: true}); err != nil || firstIn(t, signed.Chain).IsCA {
+		t.Errorf("basic constraints in BER: %v", err)
 	}
 	for says, file := range map[string][]byte{
 		"contains 2 requests":    slices.Concat(text, text),

@@ -80,7 +80,11 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h held
 	}
 	if len(h.chain) > 1 {
 		for _, slot := range slices.Sorted(maps.Keys(state.Keys)) {
-			if nodes := holders(state, slot, fingerprintIn(h.chain[1])); len(nodes) > 0 {
+			nodes := holders(state, slot, fingerprintIn(h.chain[1]))
+			if _, err := i.slots.Token(slot); err != nil && slices.Contains(nodes, i.h.Name()) {
+				return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in the closed slot %q. Activate that slot, then renew it. %s", old.Issuer, slot, otherwise)
+			}
+			if len(nodes) > 0 {
 				return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in slot %q on %s. Renew it on a node where both slots are active. %s", old.Issuer, slot, strings.Join(nodes, ", "), otherwise)
 			}
 		}
@@ -98,6 +102,15 @@ func holders(s *cluster.State, slot, fingerprint string) (nodes []string) {
 	return nodes
 }
 
+// serialNamed reports whether there is evidence that the certificates which a CA has issued name its serial number. A CA program
+// that does so does it in all certificates, so the CA's own is a sample.
+func serialNamed(ca *certs.Certificate, known []*certs.Certificate) bool {
+	return ca.Extensions.Authority().Serial != nil || slices.ContainsFunc(known, func(c *certs.Certificate) bool {
+		a := c.Extensions.Authority()
+		return a.Serial != nil && a.Matches(ca) && c.Issuer.Equal(ca.Subject)
+	})
+}
+
 // chooseSerial decides whether a renewal keeps the serial number. known are certificates that the key may have issued.
 func (d *draft) chooseSerial(choice string, known []*certs.Certificate) error {
 	possible := d.sameIssuer() && d.old.IsCA()
@@ -109,11 +122,7 @@ func (d *draft) chooseSerial(choice string, known []*certs.Certificate) error {
 	case !possible:
 		return nil
 	}
-	// A CA program that names serial numbers does so in all certificates, so the CA's own is a sample.
-	named := d.old.Extensions.Authority().Serial != nil || slices.ContainsFunc(known, func(c *certs.Certificate) bool {
-		a := c.Extensions.Authority()
-		return a.Serial != nil && a.Matches(d.old) && c.Issuer.Equal(d.old.Subject)
-	})
+	named := serialNamed(d.old, known)
 	d.keptSerial = choice == KeepSerial || choice == "" && named
 	switch {
 	case d.keptSerial:
@@ -129,15 +138,12 @@ func (d *draft) chooseSerial(choice string, known []*certs.Certificate) error {
 // explainRenewal says what the differences from the old certificate mean.
 func (d *draft) explainRenewal() {
 	c, old := d.cert, d.old
-	switch {
-	case old.IsCA() && !c.IsCA():
-		d.warn("The key is no longer a CA. The certificates that it has issued do not verify under the new certificate.")
-	case !old.IsCA() && c.IsCA():
+	if old.IsCA() {
+		for _, reason := range breaks(old, c) {
+			d.warn("%s.", strings.ToUpper(reason[:1])+reason[1:])
+		}
+	} else if c.IsCA() {
 		d.warn("The key becomes a CA, and can then certify other keys.")
-	case old.IsCA() && !c.Subject.Equal(old.Subject):
-		d.warn("The subject changes. The certificates that this CA has issued name its old subject, and do not verify under the new certificate.")
-	case old.IsCA() && narrower(c, old):
-		d.warn("The CA's limits change. Certificates that it has issued outside the new limits do not verify under the new certificate.")
 	}
 	if !d.sameIssuer() && !(d.self && old.SelfSigned()) {
 		d.warn("The issuer changes. Programs that trust only %s do not accept the new certificate.", old.Issuer)
@@ -162,10 +168,4 @@ func unchanged(c, old *certs.Certificate, id certs.OID) bool {
 	now, has := c.Extensions.Get(id)
 	before, _ := old.Extensions.Get(id)
 	return has && bytes.Equal(now.Value, before.Value)
-}
-
-// narrower reports whether a CA may be allowed less than before.
-func narrower(c, old *certs.Certificate) bool {
-	now, before := c.Extensions.PathLength(), old.Extensions.PathLength()
-	return now != NoLimit && (before == NoLimit || now < before) || c.Extensions.Has(certs.NameConstraints) && !unchanged(c, old, certs.NameConstraints)
 }

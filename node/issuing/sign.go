@@ -12,18 +12,20 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
 // A Signing says what to issue for the request of another machine. The request's key, subject and key identifier are taken as
-// they are. Its use, hosts and name constraints are the defaults, and nothing else of it counts.
+// they are. Its use, hosts and name constraints are the defaults, and nothing else of it counts without Copy.
 type Signing struct {
 	Request []byte   `json:"request"` // PKCS #10, PEM or DER
 	Use     string   `json:"use,omitempty"`
 	Hosts   []string `json:"alternative_names,omitempty"`
 	Days    int      `json:"days,omitempty"`
 	Terms
-	Planned string `json:"planned,omitempty"` // Plan.Digest, so that nothing else is signed
+	Copy    bool   `json:"copy_extensions,omitempty"` // start from all extensions of the request, as for the renewal of another CA
+	Planned string `json:"planned,omitempty"`         // Plan.Digest, so that nothing else is signed
 }
 
 // Signed is the certificate for a request.
@@ -70,7 +72,7 @@ func (i *Issuing) PreviewSigning(ctx context.Context, actor cluster.Actor, slot,
 	if err != nil {
 		return Plan{}, err
 	}
-	return d.plan(), nil
+	return i.preview(actor, slot, d)
 }
 
 // Sign is SignRequest with the defaults. It returns the certificate with its chain (PEM).
@@ -87,11 +89,10 @@ func (i *Issuing) SignRequest(ctx context.Context, actor cluster.Actor, slot, fi
 	if err != nil {
 		return Signed{}, err
 	}
-	act, err := d.act(actor, "for a request", s.Planned)
+	act, err := d.act(actor, s.Planned)
 	if err != nil {
 		return Signed{}, err
 	}
-	act.Kinds, act.Key = []string{cluster.UseCA}, d.by.named()
 	var chain []*certs.Certificate
 	err = i.do(ctx, slot, act, func(ctx context.Context) error {
 		if chain, err = d.sign(); err != nil {
@@ -116,7 +117,14 @@ func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, f
 	}
 	w := s.wanted(r)
 	d := &draft{cert: blank(r.Subject, r.PublicKey)}
-	if err := w.edit(d.cert, "", 0); err != nil {
+	was := ""
+	if s.Copy {
+		if d.cert.Extensions, err = copied(r, w.Use); err != nil {
+			return nil, err
+		}
+		was = w.Use
+	}
+	if err := w.edit(d.cert, was, 0); err != nil {
 		if s.Use == "" && Field(err) == "alternative_names" && len(w.Hosts) == 0 {
 			err = fieldError{"use", invalid("the request names no host and does not say what it is for: choose the use, and for TLS the host names")}
 		}
@@ -135,7 +143,29 @@ func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, f
 		return nil, err
 	}
 	d.explainRequest(r)
+	d.record = acts.Act{Detail: "for a request", Kinds: []string{cluster.UseCA}, Key: d.by.named()}
 	return d, nil
+}
+
+// copied returns the extensions of a request, if they fit the use that the operator has chosen.
+func copied(r *certs.Request, use string) (certs.Extensions, error) {
+	asked := asCertificate(r)
+	refuse := func(why string) (certs.Extensions, error) {
+		return nil, fieldError{"copy_extensions", invalid("the extensions of the request cannot be copied, because %s: sign it without copying them", why)}
+	}
+	if usage, _ := r.Extensions.KeyUsage(); useOf(asked) != use || use != ForCA && usage&certs.CertSign != 0 {
+		return refuse("they are for another use")
+	}
+	for _, e := range r.Extensions {
+		if len(r.Extensions.Without(e.ID)) < len(r.Extensions)-1 {
+			return refuse("it has " + certs.ExtensionName(e.ID) + " twice")
+		}
+	}
+	list := asked.Successor().Extensions.Without(certs.AuthorityKeyID)
+	if list.Has(certs.BasicConstraints) { // encoded again, so that no program reads something else in it than the preview shows
+		list = list.With(certs.NewBasicConstraints(use == ForCA, list.PathLength()))
+	}
+	return list, nil
 }
 
 // wanted fills in the defaults of a request.
@@ -189,17 +219,22 @@ func (d *draft) explainRequest(r *certs.Request) {
 	if k, err := pubkey.OfInfo(c.PublicKey); err == nil && k.Type == pubkey.RSA && k.Bits < 2048 {
 		d.warn("The request's RSA key has %d bits, which is not secure. Most programs reject such a certificate.", k.Bits)
 	}
-	if names := r.Extensions.NamesNotListed(); len(names) > 0 {
-		d.warn("Keyferry does not issue these names in the request: %s.", some(names))
+	if names := r.Extensions.NamesNotListed(); len(names) > len(c.Extensions.NamesNotListed()) {
+		d.warn("These names in the request are left out, unless you copy its extensions: %s.", some(names))
 	}
-	var others []string
-	for _, e := range r.Extensions.Without(certs.BasicConstraints, certs.SubjectKeyID, certs.AlternativeNames) {
-		if name := certs.ExtensionName(e.ID); !unchanged(c, asked, e.ID) && !slices.Contains(others, name) {
-			others = append(others, name)
+	var dropped, changed []string
+	for _, e := range asked.Successor().Extensions.Without(certs.BasicConstraints, certs.SubjectKeyID, certs.AuthorityKeyID, certs.AlternativeNames) {
+		if !c.Extensions.Has(e.ID) {
+			dropped = append(dropped, certs.ExtensionName(e.ID))
+		} else if !unchanged(c, asked, e.ID) {
+			changed = append(changed, certs.ExtensionName(e.ID))
 		}
 	}
-	if len(others) > 0 {
-		d.note("The certificate differs from the request in: %s.", some(others))
+	if len(dropped) > 0 {
+		d.warn("These extensions of the request are left out: %s. To keep them, as a renewal should, copy its extensions.", some(dropped))
+	}
+	if len(changed) > 0 {
+		d.note("The certificate differs from the request in: %s.", some(changed))
 	}
 }
 

@@ -40,7 +40,8 @@ type Status struct {
 	IssuerKey   string        `json:"issuer_key,omitempty"` // fingerprint of the key that signed its certificate, if it is known and another one
 	Next        Wanted        `json:"next"`                 // what another certificate would contain, unless somebody says otherwise
 
-	Parts []Part `json:"parts,omitempty"` // what its certificate says about it
+	Parts       []Part `json:"parts,omitempty"`        // what its certificate says about it
+	SerialNamed bool   `json:"serial_named,omitempty"` // certificates that it has issued appear to name its serial number
 
 	Problem string          `json:"chain_problem,omitempty"` // what is wrong with the issuers or signatures of its chain
 	Request *PendingRequest `json:"request,omitempty"`
@@ -75,7 +76,7 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 		s.Chain = append(s.Chain, i.describeNow(c))
 	}
 	if len(h.chain) > 0 {
-		s.Parts = partsOf(h.chain[0])
+		s.Parts, s.SerialNamed = partsOf(h.chain[0]), h.chain[0].IsCA() && serialNamed(h.chain[0], h.all())
 	}
 	if len(h.chain) > 1 {
 		s.IssuerKey = fingerprintIn(h.chain[1])
@@ -108,6 +109,9 @@ func (h held) problem() string {
 		if c.Expired(now) {
 			return fmt.Sprintf("the certificate of the issuer %s expired on %s: renew it, or import its new one", c.Subject, day(c.NotAfter))
 		}
+	}
+	if problem := exceeded(h.chain); problem != "" {
+		return problem
 	}
 	switch unchecked := uncheckedRoot(last); {
 	case unchecked != nil:
