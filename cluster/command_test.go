@@ -341,6 +341,8 @@ func TestAuditTrail(t *testing.T) {
 		"account/anna receipt.bring package/pkg-1 done of node/node3: 2 keys imported",
 		"account/anna app.put app/database done",
 		"account/anna app.put app/ejbca done codes go to files of ejbca, group hsm, mode 0440, those that people hold too",
+		"account/anna certificate.request slot/payments started  act-0",
+		"account/anna certificate.request slot/payments done  act-0",
 		"account/anna slot.activate slot/payments started  act-1",
 		"account/anna account.put account/otto done new, disabled, crypto-officer of payments; auditor",
 		"console/root account.put account/vera done new, auditor",

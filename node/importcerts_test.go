@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"maps"
 	"math/big"
 	"slices"
 	"strings"
@@ -57,15 +58,20 @@ func giveCertificate(t *testing.T, m *Member, slot, id string) hsm.Certificate {
 // testLaterCertificate: a certificate that came to a key after the key had travelled is added where the key is already, beside
 // the one that stands there.
 func testLaterCertificate(t *testing.T, a, b *Member, id string) {
-	own, came := giveCertificate(t, b, "demo", id), giveCertificate(t, a, "demo", id)
-	nodetest.Eventually(t, "node1 tells of the certificate", func() bool {
-		for _, h := range a.State().Keys["demo"][a.Name()].Keys {
-			if h.Certificates > 0 {
-				return true
-			}
+	// Both nodes learn of one before the other is created, since of two at once either may count as the earlier one.
+	give := func(m *Member) hsm.Certificate {
+		c := giveCertificate(t, m, "demo", id)
+		for _, other := range []*Member{a, b} {
+			nodetest.Eventually(t, other.Name()+" knows of the certificate on "+m.Name(), func() bool {
+				return slices.ContainsFunc(slices.Collect(maps.Values(other.State().Keys["demo"][m.Name()].Keys)), func(h cluster.Held) bool {
+					return h.Certs == keyforms.Certs([]hsm.Certificate{c})
+				})
+			})
 		}
-		return false
-	})
+		return c
+	}
+	own := give(b)
+	came := give(a)
 	file := resealed(t, a, b, func(*syncpkg.Header) {})
 	for _, first := range []bool{true, false} {
 		s, err := b.Sync.Stage(t.Context(), console, bytes.NewReader(file))

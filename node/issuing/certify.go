@@ -119,7 +119,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 	if d.old != nil {
 		d.explainRenewal()
 	}
-	d.record = acts.Act{Detail: h.about(), Kinds: []string{h.kindWith(d.cert)}, Key: h.named()}
+	d.record = acts.Act{Name: "certificate.issue", Detail: h.about(), Kinds: []string{h.kindWith(d.cert)}, Key: h.named()}
 	if !d.self {
 		d.record.Signer = d.by.slot
 	}

@@ -141,7 +141,7 @@ func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
 		parts = append(parts, Part{Name: "Warning", Values: []string{w}})
 	}
 	act := d.record
-	act.Actor, act.Name, act.Unabridged = actor, "certificate.issue", true
+	act.Actor, act.Unabridged = actor, true
 	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))
 	act.Outcome = fmt.Sprintf("serial number %x, valid from %s until %s", d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))
 	return act, nil

@@ -143,7 +143,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor cluster.Actor, slot, f
 		return nil, err
 	}
 	d.explainRequest(r)
-	d.record = acts.Act{Detail: "for a request", Kinds: []string{cluster.UseCA}, Key: d.by.named()}
+	d.record = acts.Act{Name: "certificate.issue", Detail: "for a request", Kinds: []string{cluster.UseCA}, Key: d.by.named()}
 	return d, nil
 }
 
