@@ -40,7 +40,7 @@ GO_TEST  = $(REPORT) run $(RESULTS)/$@.json $(GO) test -json -vet=off -parallel 
 
 test: deps-test vet $(REPORT) ## every test: real modules, real processes, a real browser
 	@rm -f $(RESULTS)/*.json
-	@$(MAKE) --no-print-directory -k -j$(JOBS) $(SUITES) staticcheck; status=$$?; \
+	@$(MAKE) --no-print-directory -k -j$(JOBS) $(SUITES); status=$$?; \
 		$(REPORT) sum $(SUITES:%=$(RESULTS)/%.json) && exit $$status
 
 $(SUITES): $(REPORT) | $(RESULTS)
@@ -61,8 +61,8 @@ test-console:
 test-nodes:
 	$(GO_TEST) ./node
 
-# These packages and their tests start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/reconcile/model syncpkg pubkey internal/backedup internal/certs
+# These packages start no goroutines, so the race detector would only make them slow.
+SEQUENTIAL := internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
@@ -151,8 +151,7 @@ screenshots: deps-test ## pictures of the pages to screenshots/, and the one in 
 assets: ## rebuild the font, icons and script libraries in assets/static from assets/vendor/package-lock.json (needs npm)
 	cd assets/vendor && npm ci --ignore-scripts && npm run vendor
 
-# Its version stays until somebody changes it: another one finds other things. It takes a minute of one core, which the tests
-# beside it do not miss.
+# Its version stays until somebody changes it: another one finds other things. .ci/run has it run beside the tests.
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 staticcheck: ## look for mistakes that the compiler and vet do not see
 	nice -n 19 $(GO) run $(STATICCHECK) ./...
