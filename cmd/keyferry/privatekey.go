@@ -106,7 +106,7 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 	return made.Fingerprint, nil
 }
 
-// importCertificatesOf stores the chain of a key, and says what became of each certificate in its file.
+// importCertificatesOf stores the chain of a key, and reports which certificates in its file were imported.
 func (a *app) importCertificatesOf(ctx context.Context, path string, key *keyfile.Key, consent issuing.Consent) error {
 	defer a.reportForeignCertificates(key)
 	if len(key.Own) == 0 {
