@@ -274,7 +274,7 @@ func TestApprovedAndNotPossible(t *testing.T) {
 	s = play(t, s, vote("heidi")) // enough once the policy is lower
 	next := *s
 	next.Policies = nil
-	s = play(t, &next, step{"node1", anna, removal}) // somebody did it meanwhile
+	s = play(t, speaking(&next, 3), step{"node1", anna, removal}) // somebody did it meanwhile; from protocol 4 on, that ends the request
 	s = withPolicy(s, "xxx"+Auditor)
 	trust := len(s.Trust)
 	s = play(t, s, vote("ida"))

@@ -100,6 +100,9 @@ func (c *ForceRule) apply(s *State, m Meta) error {
 		s.record(m, Entry{Act: "node.remove", Object: "node/" + l.Node, Result: Done,
 			Detail: "left behind; " + plural(l.Alone, "key") + " of it on no node that stays"})
 	}
+	if s.Protocol() >= protocolNamesakes { // the others may have used them, or be stolen
+		s.dropInvites(Invite.open)
+	}
 	s.Cluster.Generation = c.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
 	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]

@@ -13,6 +13,9 @@ type Invite struct {
 	Used    string    `json:"used,omitempty"` // KeyHash of the node that used it
 }
 
+// open reports whether no node has used the invitation.
+func (i Invite) open() bool { return i.Used == "" }
+
 // CheckInvite tells whether the code with this hash would let in a node with this name and identity key
 // at the time now. Ask before proposing AdmitNode: the guesses of a stranger do not belong into the log.
 func (s *State) CheckInvite(hash, node, key string, now time.Time) error {
@@ -118,7 +121,9 @@ func (c *AdmitNode) apply(s *State, m Meta) error {
 		if old.Key != n.Key {
 			return refuse("node-exists", n.Name)
 		}
-		n = n.keeping(old)
+		if n = n.keeping(old); old.Status == Connected && s.Protocol() >= protocolNamesakes {
+			n = old // any member can repeat this, and only the node itself says where it is: see SetNode
+		}
 	} else if n = n.keeping(Node{Status: Initializing, Joined: m.Time}); len(s.Nodes) >= maxNodes {
 		return refuse("nodes-full", len(s.Nodes))
 	}

@@ -268,12 +268,14 @@ func (c *RemoveNode) apply(s *State, m Meta) error {
 
 // forgetNode drops all that is known of a node.
 func (s *State) forgetNode(node string, m Meta) {
+	n := s.Nodes[node]
 	s.Nodes = without(s.Nodes, node)
 	s.silence(node, m)
 	s.removeTrust(node)
 	for _, label := range sorted(s.Slots) {
 		s.removeSeat(label, node)
 	}
+	s.disinherit(n, m)
 	for _, name := range sorted(s.Apps) {
 		app := s.Apps[name]
 		app.Runs = without(app.Runs, node)

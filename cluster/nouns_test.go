@@ -14,13 +14,13 @@ import (
 
 // A joiner that crashed can repeat itself: same code, same identity key.
 func TestAdmitNodeAgain(t *testing.T) {
-	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
-	s = play(t, s, step{"node1", anna, &SetTrust{Trusting: "node1", Trusted: "node2"}})
+	s := play(t, new(State), append(founding(), admission("node2", 2)[:2]...)...)
+	s = play(t, s, step{"node2", daemon2, &ConnectNode{Status: Connecting}}, step{"node1", anna, &SetTrust{Trusting: "node1", Trusted: "node2"}})
 	again := testNode("node2")
 	again.PeerAddress = "moved.example:8441"
 	s = play(t, s, step{"node1", daemon1, &AdmitNode{Invite: testInvite(2), Node: again}})
 	n := s.Nodes["node2"]
-	if n.PeerAddress != again.PeerAddress || n.Status != Connected || !n.Joined.Equal(epoch.Add(4*time.Second)) {
+	if n.PeerAddress != again.PeerAddress || n.Status != Connecting || !n.Joined.Equal(epoch.Add(4*time.Second)) {
 		t.Errorf("node2 is %+v", n)
 	}
 	if s.Trusts("node1", "node2") {

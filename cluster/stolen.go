@@ -26,6 +26,8 @@ type StolenKey struct {
 	Key   Held      `json:"key"`
 	Dealt time.Time `json:"dealt,omitzero"` // when somebody said that it is dealt with; zero: not yet
 	By    string    `json:"by,omitempty"`   // who did
+
+	Escrow bool `json:"escrow,omitempty" since:"4"` // the node had the master escrow key that opens it, and not the key itself
 }
 
 // Name is the place of the key in Stolen.Keys: one key can be in two slots.
@@ -79,21 +81,15 @@ func (s *State) stolen(n Node, m Meta) error {
 		r.Serials = append(r.Serials, n.Serial)
 	}
 	for _, label := range sorted(s.Slots) {
-		seat, ok := s.Slots[label].Seats[n.Name]
-		if !ok {
-			continue
-		}
+		seat := s.Slots[label].Seats[n.Name]
 		if len(r.Serials) < maxStolenSerials && seat.Serial != "" && !slices.Contains(r.Serials, seat.Serial) {
 			r.Serials = append(r.Serials, seat.Serial)
 		}
-		held := s.Keys[label][n.Name].Keys
-		for _, fp := range sorted(held) {
-			if r.Held++; r.Held > maxStolenKeys {
-				continue
-			}
-			k := StolenKey{Slot: label, Mode: seat.Mode, Key: held[fp]}
-			r.Keys[k.Name()] = k
-		}
+	}
+	exposed := s.Exposed(n.Name)
+	r.Held = len(exposed)
+	for _, k := range exposed[:min(len(exposed), maxStolenKeys)] {
+		r.Keys[k.Name()] = k
 	}
 	s.Stolen = with(s.Stolen, n.Key, r)
 	s.withdrawAll(n.Name, m)
@@ -102,15 +98,43 @@ func (s *State) stolen(n Node, m Meta) error {
 	return nil
 }
 
+// Exposed lists the keys that a thief gets with a node: those on its tokens, and then those in escrow that a master escrow key on
+// them opens. The Mode of a key in escrow is that of the token with the master escrow key.
+func (s *State) Exposed(node string) (keys []StolenKey) {
+	masters := map[string]string{} // modes, by fingerprint
+	for _, label := range sorted(s.Slots) {
+		seat, ok := s.Slots[label].Seats[node]
+		if !ok {
+			continue
+		}
+		held := s.Keys[label][node].Keys
+		for _, fp := range sorted(held) {
+			keys = append(keys, StolenKey{Slot: label, Mode: seat.Mode, Key: held[fp]})
+			if _, is := s.Escrow.Masters[fp]; is {
+				masters[fp] = seat.Mode
+			}
+		}
+	}
+	if s.Protocol() < protocolNamesakes {
+		return keys
+	}
+	for _, fp := range sorted(s.Escrow.Keys) {
+		e := s.Escrow.Keys[fp]
+		mode, opens := masters[e.Master]
+		if _, listed := s.Keys[e.Slot][node].Keys[fp]; opens && !listed {
+			keys = append(keys, StolenKey{Slot: e.Slot, Mode: mode, Key: Held{Fingerprint: fp, Label: e.Label, Type: e.Type}, Escrow: true})
+		}
+	}
+	return keys
+}
+
 // actStolen stands in the trail beside node.remove, which policies are about.
 const actStolen = "node.stolen"
 
 // withdrawAll takes back what was for a stolen node or may be known there. Invitations go all: nobody can tell on
 // which node their codes were shown.
 func (s *State) withdrawAll(node string, m Meta) {
-	invites := maps.Clone(s.Invites)
-	maps.DeleteFunc(invites, func(_ string, i Invite) bool { return i.Used == "" })
-	s.Invites = invites
+	s.dropInvites(Invite.open)
 	for _, id := range sorted(s.Packages) {
 		p := s.Packages[id]
 		_, done := p.Receipts[node]

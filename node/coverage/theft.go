@@ -34,21 +34,20 @@ type TheftKey struct {
 	Name   string       `json:"name"`         // for SettleStolen
 	Dealt  time.Time    `json:"dealt,omitzero"`
 	By     string       `json:"by,omitempty"`
+
+	Escrow bool `json:"escrow,omitempty"` // see cluster.StolenKey
 }
 
 // TheftOf is what is compromised with a member.
 func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
 	name := l.Node
 	v := Theft{Losses: l, Protector: s.Nodes[name].Protector, Held: []TheftKey{}}
-	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
-		seat, ok := s.Slots[label].Seats[name]
-		if !ok {
-			continue
-		}
-		same := SameTokens(s.Slots[label])
-		for _, held := range s.Keys[label][name].Keys {
-			v.Held = append(v.Held, theftKey(s, same, cluster.StolenKey{Slot: label, Mode: seat.Mode, Key: held}, name))
-		}
+	same := map[string]Tokens{}
+	for label, slot := range s.Slots {
+		same[label] = SameTokens(slot)
+	}
+	for _, k := range s.Exposed(name) {
+		v.Held = append(v.Held, theftKey(s, same[k.Slot], k, name))
 	}
 	sortTheft(v.Held)
 	v.Open = len(v.Held)
@@ -83,7 +82,7 @@ func Thefts(s *cluster.State) []Theft {
 }
 
 func theftKey(s *cluster.State, same Tokens, k cluster.StolenKey, thief string) TheftKey {
-	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: same.Sharers(s.Keys[k.Slot], thief, k.Key), Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By}
+	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: same.Sharers(s.Keys[k.Slot], thief, k.Key), Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By, Escrow: k.Escrow}
 	for _, app := range slices.Sorted(maps.Keys(s.Apps)) {
 		if slices.Contains(s.Apps[app].Slots, k.Slot) {
 			v.Apps = append(v.Apps, app)

@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+)
+
+// Another machine can get the name of a node that is gone. It inherits the roles that people have given to the name: its place in
+// applications and in the sync policies of slots, which reach it only through a new token. It inherits no consent.
+
+// protocolNamesakes is the first protocol in which invitations, requests and shares end with their node.
+const protocolNamesakes = 4
+
+// disinherit ends what people have allowed for a node that is no longer a member.
+func (s *State) disinherit(n Node, m Meta) {
+	if s.Protocol() < protocolNamesakes {
+		return
+	}
+	s.dropInvites(func(i Invite) bool { return n.Had(i.Used) }) // AdmitNode could be repeated with it
+	for _, id := range sorted(s.Approvals) {
+		if a := s.Approvals[id]; a.StateAt(m.Time) == ApprovalWaiting && slices.Contains(namedNodes(a.Asks()), n.Name) {
+			s.endApproval(a, m, ApprovalWithdrawn, "it is about node "+n.Name+", which was removed")
+		}
+	}
+	for _, label := range sorted(s.Slots) { // an earlier generation stays while some token has its code
+		slot := s.Slots[label]
+		if !slices.ContainsFunc(slot.Custody, func(p Split) bool { return slices.Contains(p.Nodes, n.Name) }) {
+			continue
+		}
+		slot.Custody = slices.Clone(slot.Custody)
+		for i, p := range slot.Custody {
+			slot.Custody[i].Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(name string) bool { return name == n.Name })
+		}
+		s.Slots = with(s.Slots, label, slot)
+	}
+}
+
+// dropInvites makes some one-time codes worthless.
+func (s *State) dropInvites(drop func(Invite) bool) {
+	s.Invites = maps.Clone(s.Invites)
+	maps.DeleteFunc(s.Invites, func(_ string, i Invite) bool { return drop(i) })
+}
+
+// namedNodes are the members that a command which can wait for approval is about. An invitation is for the next machine.
+func namedNodes(cmd Command) []string {
+	switch c := cmd.(type) {
+	case *BeginAct:
+		return c.Nodes.Items()
+	case *ReleaseKeys:
+		return c.Nodes
+	case *RestoreKeys:
+		return []string{c.Node}
+	case *SetSync:
+		return c.Sync.Nodes
+	case *SetTrust:
+		return []string{c.Trusting, c.Trusted}
+	case *PutSplit:
+		return c.Split.Nodes
+	case *PutApp:
+		return c.App.Nodes
+	case *AdmitSeat:
+		return []string{c.Node}
+	case *SetLevel:
+		return []string{c.Node}
+	case *RemoveSeat:
+		return []string{c.Node}
+	case *RemoveNode:
+		return []string{c.Node}
+	}
+	return nil
+}
