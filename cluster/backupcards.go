@@ -50,6 +50,8 @@ const (
 	maxBackupCards = 100
 	maxCardShares  = 9
 	maxHolder      = 100
+
+	protocolHolders = 4 // nobody gets a second share by the card of another person
 )
 
 // PutBackupCard registers a card, or says that another person has it now.
@@ -80,6 +82,10 @@ func checkPoint(p []byte) error {
 func (c *PutBackupCard) apply(s *State, m Meta) error {
 	known := slices.Clone(s.Backup.Cards.Known)
 	if i := s.Backup.Cards.find(c.Point); i >= 0 {
+		another := func(k BackupCard) bool { return k.Holder == c.Holder && k.Share > 0 && k.Share != known[i].Share }
+		if s.Protocol() >= protocolHolders && known[i].Share > 0 && slices.ContainsFunc(known, another) {
+			return refuse("card-second-share", c.Holder)
+		}
 		known[i].Holder = c.Holder
 	} else if len(known) >= maxBackupCards {
 		return refuse("cards-full", fmt.Sprint(maxBackupCards))
@@ -120,13 +126,27 @@ type ProtectBackups struct {
 	Lock  []byte   `json:"lock"`  // of the new backup key
 
 	Replaces string `json:"replaces,omitempty"` // digest of the lock that its author saw; "": there was none
+
+	// Holders has the holder of each card. The lock has one share for each of them, so it is wrong once a card has another.
+	Holders []string `json:"holders,omitempty" since:"4"`
+}
+
+// subject is set from protocol 4 on. Each try creates another lock.
+func (c *ProtectBackups) subject() string {
+	if len(c.Holders) == 0 {
+		return ""
+	}
+	return backupCards
 }
 
 func (c *ProtectBackups) Kind() string { return backupCards }
 func (c *ProtectBackups) describe() (string, string) {
 	var checks []string
-	for _, p := range c.Cards {
+	for i, p := range c.Cards {
 		checks = append(checks, CardCheck(p))
+		if i < len(c.Holders) {
+			checks[i] += fmt.Sprintf(" of %q", c.Holders[i])
+		}
 	}
 	return "backup/cards", fmt.Sprintf("%d of %s: %s", c.Need, plural(len(c.Cards), "card"), strings.Join(checks, ", "))
 }
@@ -137,6 +157,14 @@ func (c *ProtectBackups) validate() error {
 	}
 	if len(c.Lock) == 0 || len(c.Lock) > maxKeyLock {
 		return errorf(Invalid, "the lock of the backup key has %d bytes; at most %d are allowed", len(c.Lock), maxKeyLock)
+	}
+	if n := len(c.Holders); n > 0 && n != len(c.Cards) {
+		return errorf(Invalid, "%s are named for %s", plural(n, "holder"), plural(len(c.Cards), "card"))
+	}
+	for _, holder := range c.Holders {
+		if err := checkText("the name of the person who has the card", holder, maxHolder); err != nil {
+			return err
+		}
 	}
 	for _, p := range c.Cards {
 		if err := checkPoint(p); err != nil {
@@ -160,10 +188,13 @@ func (c *ProtectBackups) apply(s *State, m Meta) error {
 	for i := range known {
 		known[i].Share = 0
 	}
-	for _, p := range c.Cards {
+	for n, p := range c.Cards {
 		i := old.find(p)
 		if i < 0 {
 			return refuse("no-card", CardCheck(p))
+		}
+		if n < len(c.Holders) && c.Holders[n] != known[i].Holder {
+			return refuse("card-handed-over", CardCheck(p), known[i].Holder)
 		}
 		if known[i].Share > 0 {
 			return refuse("card-twice", known[i].Holder)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 )
 
@@ -56,5 +57,46 @@ func TestBackupCards(t *testing.T) {
 	s = play(t, s, protect(2, now, 0, 1), step{"node1", anna, &RemoveBackupCard{Point: testCard(2)}})
 	if len(s.Backup.Cards.Known) != 3 {
 		t.Errorf("the lost card is still known: %+v", s.Backup.Cards)
+	}
+}
+
+// withCards has a recovery code, and a card of each of Anna, Bob and Carla.
+func withCards(t *testing.T) *State {
+	t.Helper()
+	return play(t, threeNodes(t), backupHistory()[:4]...)
+}
+
+// twoOfThree chooses those cards.
+func twoOfThree(lock string) *ProtectBackups {
+	return &ProtectBackups{Need: 2, Cards: [][]byte{testCard(1), testCard(2), testCard(3)}, Holders: []string{"Anna", "Bob", "Carla"}, Lock: []byte(lock)}
+}
+
+// The lock has a share for each holder that a card had when it was created. Holders that change afterwards must not make two shares
+// look like copies of one.
+func TestCardsKeepTheirHolders(t *testing.T) {
+	choose, toAnna := twoOfThree("lock"), step{"node1", anna, &PutBackupCard{Point: testCard(2), Holder: "Anna"}}
+	s := play(t, withCards(t), step{"node1", anna, &SetPolicy{Act: backupCards, Needs: 1, Role: Auditor}}, asks("a", "node1", anna, choose))
+	if detail := s.Approvals["a"].Detail; !strings.Contains(detail, CardCheck(testCard(2))+` of "Bob"`) {
+		t.Errorf("approvers read %q", detail)
+	}
+	approve := approves("vera", "a", "node1", anna, choose)
+	if next := play(t, s, toAnna, approve); next.Backup.Cards.Need > 0 || next.Approvals["a"].State != ApprovalFailed {
+		t.Errorf("Anna opens the keys alone, with cards that are shown as copies: %+v", next.Backup.Cards.Known)
+	}
+
+	s = play(t, s, approve)
+	if _, err := try(t, s, toAnna); !isCode(err, Conflict) {
+		t.Errorf("Anna gets a second share: %v", err)
+	}
+	play(t, s, step{"node1", anna, &PutBackupCard{Point: testCard(2), Holder: "Dora"}}, step{"node1", anna, &PutBackupCard{Point: testCard(4), Holder: "Anna"}})
+	play(t, speaking(s, 3), toAnna) // as older programs decide
+}
+
+// Each try creates another lock. Only the last request can be approved.
+func TestCardsAskedAgain(t *testing.T) {
+	s := play(t, withCards(t), step{"node1", anna, &SetPolicy{Act: backupCards, Needs: 1, Role: Auditor}},
+		asks("a", "node1", anna, twoOfThree("one")), asks("b", "node1", anna, twoOfThree("two")))
+	if a, b := s.Approvals["a"].State, s.Approvals["b"].State; a != ApprovalWithdrawn || b != ApprovalWaiting {
+		t.Errorf("the first request is %s, the second %s", a, b)
 	}
 }

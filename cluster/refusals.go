@@ -288,6 +288,8 @@ var refusals = map[string]refusal{
 	"no-card":                {NotFound, "no smart card with the check value %s is registered"},
 	"card-in-use":            {Conflict, "the card of %s opens the keys in backups: choose other cards first"},
 	"card-twice":             {Invalid, "a card of %s was named twice"},
+	"card-second-share":      {Conflict, "%s has another card that opens the keys in backups, and would count as two people: give this card to somebody else, or choose the cards again first"},
+	"card-handed-over":       {Changed, "the card %s is now registered for %s: choose the cards again"},
 	"card-holders":           {Invalid, "at most %s people can have cards that open the keys in backups"},
 	"cards-of-few":           {Invalid, "%s people are needed, and %s have these cards: the cards of one person count as one"},
 	"cards-before-code":      {Conflict, "this cluster has no recovery code yet: create it first"},

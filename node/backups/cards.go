@@ -67,7 +67,7 @@ func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, ca
 		if err != nil {
 			return err
 		}
-		cmd.Cards = append(cmd.Cards, c.Point)
+		cmd.Cards, cmd.Holders = append(cmd.Cards, c.Point), append(cmd.Holders, c.Holder)
 		if i := slices.Index(people, c.Holder); i >= 0 {
 			copies = append(copies, hsm.Copy{Share: i, Point: c.Point})
 			continue
@@ -88,6 +88,7 @@ func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, ca
 	if cmd.Lock, err = json.Marshal(lock); err != nil {
 		return err
 	}
+	s.Spare(cmd)
 	_, err = b.h.Cluster.Apply(ctx, cmd, actor)
 	return err
 }
