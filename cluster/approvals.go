@@ -31,6 +31,8 @@ type Approval struct {
 
 	Reason string `json:"reason,omitempty" since:"3"` // code of why what was approved could not be done; see Sentence
 	Values string `json:"values,omitempty" since:"3"`
+
+	From List[string] `json:"from,omitzero" since:"4"` // labels of the slots that its keys come from, where they are new to Slot
 }
 
 // Vote is one person's approval.
@@ -128,7 +130,8 @@ func (s *State) eligible(account Account, a Approval, role string) bool {
 		return false
 	}
 	return slices.ContainsFunc(account.Roles, func(r RoleGrant) bool {
-		return r.Role == role && (len(r.Slots) == 0 || a.Slot != "" && slices.Contains(r.Slots, a.Slot) && s.coversSigner(r, a))
+		lacks := func(label string) bool { return !slices.Contains(r.Slots, label) }
+		return r.Role == role && (len(r.Slots) == 0 || !slices.ContainsFunc(append(a.From.Items(), a.Slot), lacks) && s.coversSigner(r, a))
 	})
 }
 
@@ -176,8 +179,11 @@ func (s *State) missing(a Approval, rules []Policy) int {
 // passPolicies lets a command go on that no policy is about, or that has been approved exactly as it is;
 // then the approval is used up. What a node does by itself follows from what people decided under policies.
 func (s *State) passPolicies(cmd Command, m Meta) error {
-	rules := s.policiesOn(cmd, m.Actor, m.Node)
-	if len(rules) == 0 || m.Actor.Kind == ByNode {
+	if m.Actor.Kind == ByNode {
+		return nil
+	}
+	rules := s.policiesOn(cmd, m)
+	if len(rules) == 0 {
 		return nil
 	}
 	hash, _, err := s.actHash(cmd, m.Actor, m.Node)
@@ -279,7 +285,10 @@ func (c *RequestApproval) validate() error {
 	if err != nil {
 		return err
 	}
-	return check(checkToken("approval id", c.ID), checkPolicyAct(policyAct(cmd)), cmd.validate())
+	if _, nested := cmd.(*RequestApproval); nested || kinds[cmd.Kind()].may == MayApprove || kinds[cmd.Kind()].may == MayReport {
+		return checkPolicyAct(cmd.Kind())
+	}
+	return check(checkToken("approval id", c.ID), cmd.validate())
 }
 
 func (c *RequestApproval) apply(s *State, m Meta) error {
@@ -290,7 +299,7 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	if err := s.authorize(cmd, m); err != nil {
 		return err
 	}
-	if len(s.policiesOn(cmd, m.Actor, m.Node)) == 0 {
+	if len(s.policiesOn(cmd, m)) == 0 {
 		return refuse("no-policy")
 	}
 	hash, data, err := s.actHash(cmd, m.Actor, m.Node)
@@ -310,6 +319,9 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	object, detail := cmd.describe()
 	a := Approval{ID: c.ID, Hash: hash, Kind: c.Command, Act: actName(cmd), Object: object, Detail: detail, Slot: slotOf(cmd), Node: m.Node, Asker: m.Actor,
 		Created: m.Time, Expires: m.Time.Add(approvalLife), State: ApprovalWaiting}
+	if act, begins := cmd.(*BeginAct); begins {
+		a.From = ListOf(labels(s.withIDs(act.origins(s)))...)
+	}
 	if m.Actor.Kind == ByAccount {
 		a.Since = s.Accounts[m.Actor.Name].Created
 	}
@@ -342,31 +354,12 @@ func (s *State) replaceRequests(cmd Command, by string, m Meta) {
 	}
 }
 
-// actName is what the trail calls a command or act; policyAct what a policy calls it.
+// actName is what the trail calls a command or act.
 func actName(cmd Command) string {
 	if act, ok := cmd.(*BeginAct); ok {
 		return act.Act
 	}
 	return cmd.Kind()
-}
-
-func policyAct(cmd Command) string {
-	switch c := cmd.(type) {
-	case *BeginAct:
-		if c.Escrow != "" {
-			return syncBuild
-		}
-		if c.Act == certificateImport {
-			return certificateIssue
-		}
-	case *RemovePolicy:
-		return policySet
-	case *ConfirmDeletions, *DropEscrowed:
-		return keyDestroy
-	case *ResumeSigningClient:
-		return signingAdd
-	}
-	return actName(cmd)
 }
 
 // roomForApproval forgets the oldest approval that has ended where there are too many, and refuses one

@@ -89,6 +89,9 @@ type Act struct {
 	Passed List[string] `json:"passed,omitzero" since:"3"` // acts whose policies others have approved it under
 
 	Recovers string `json:"recovers,omitempty" since:"3"` // fingerprint of the key that it takes from escrow
+
+	From     List[string] `json:"from,omitzero" since:"4"`      // IDs of the slots whose token or keys it brings
+	Reclaims bool         `json:"reclaims,omitempty" since:"4"` // see BeginAct
 }
 
 // BeginAct authorizes and records an act before it runs. The act may run only after Apply returned
@@ -108,7 +111,7 @@ type BeginAct struct {
 
 	Unabridged bool `json:"unabridged,omitempty" since:"4"` // the audit trail gets Whole, up to maxUnabridged bytes
 
-	Mode  string       `json:"mode,omitempty" since:"3"` // of a token that is new to a slot: who will have its code
+	Mode  string       `json:"mode,omitempty" since:"3"` // that a token is to have: who will have its code
 	Keys  List[ActKey] `json:"keys,omitzero" since:"3"`  // that it is about, where others have to approve it
 	Nodes List[string] `json:"nodes,omitzero" since:"3"` // that get them
 
@@ -116,6 +119,14 @@ type BeginAct struct {
 	Brings bool         `json:"brings,omitempty" since:"3"` // they are from another cluster
 	Signer string       `json:"signer,omitempty" since:"3"` // label of the slot with whose CA key it signs, where that is not the key itself
 	Escrow string       `json:"escrow,omitempty" since:"3"` // fingerprint of the master escrow key for which it wraps a key
+
+	// What the act is to achieve, so that authorization can compare who has access then: see intended.go.
+	Kept     bool         `json:"kept,omitempty" since:"4"`     // with Mode Manual: the node keeps the code
+	Module   string       `json:"module,omitempty" since:"4"`   // of a token that is new to a slot
+	Token    string       `json:"token,omitempty" since:"4"`    // its serial number, if it exists already
+	Reclaims bool         `json:"reclaims,omitempty" since:"4"` // only the node knows its code, from an earlier slot
+	From     List[string] `json:"from,omitzero" since:"4"`      // State.Origins of the keys on it
+	Renamed  KeyNames     `json:"renamed,omitzero" since:"4"`   // the names that the key in Keys gets
 }
 
 // maxUnabridged keeps an entry, whose detail is twice in a syslog message, within the 8 KiB that servers accept by default.
@@ -172,7 +183,8 @@ func (c *BeginAct) validate() error {
 		}
 	}
 	return check(checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys.Items()), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
-		checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
+		checkText("module name", c.Module, 64), checkText("token serial", c.Token, maxSerial), checkOrigins(c.From),
+		checkBlob("new label", c.Renamed.Label, maxKeyLabel), checkBlob("new ID", c.Renamed.ID, maxText), checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
 }
 
 // allowed asks for the same right in the slot whose key signs. It refuses to recover a key where that cannot be approved, and to remove one
@@ -185,9 +197,11 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 	}
 	switch c.Act {
 	case slotCreate:
-		return s.mayCreate(c, m)
+		return check(s.mayCreate(c, m), s.mayBring(c, m), s.roomToRemember(c.Slot))
+	case backupRestore:
+		return s.mayBring(c, m)
 	case escrowRecover:
-		return s.mayRecover(c, m)
+		return check(s.mayBring(c, m), s.mayRecover(c, m))
 	case keyRemoveHere:
 		for _, k := range c.Keys.Items() {
 			if err := s.keepsMaster(k.Fingerprint); err != nil {
@@ -199,27 +213,31 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 }
 
 func (c *BeginAct) apply(s *State, m Meta) error {
-	if err := c.begin(s, m, ""); err != nil {
-		return err
-	}
-	if c.Act == escrowRecover {
-		act := s.Acts[c.ID]
-		act.Recovers = c.Keys.Items()[0].Fingerprint
-		s.Acts = with(s.Acts, c.ID, act)
-	}
-	if m.Actor.Kind == ByNode || s.Protocol() < protocolGuards { // a node passes policies without anybody's approval
-		return nil
-	}
-	if rules := s.policiesOn(c, m.Actor, m.Node); len(rules) > 0 {
-		act := s.Acts[c.ID]
+	act := c.running(s, m)
+	if m.Actor.Kind != ByNode && s.Protocol() >= protocolGuards { // a node passes policies without anybody's approval
 		var passed []string
-		for _, p := range rules {
+		for _, p := range s.policiesOn(c, m) {
 			passed = append(passed, p.Act)
 		}
 		act.Passed = ListOf(passed...)
-		s.Acts = with(s.Acts, c.ID, act)
+	}
+	if err := c.begin(s, m, ""); err != nil {
+		return err
+	}
+	s.Acts[c.ID] = act // begin has copied the map
+	if slot, there := s.Slots[c.Slot]; there && c.Act != slotCreate && act.From != (List[string]{}) {
+		s.Slots = with(s.Slots, c.Slot, s.inheriting(slot, s.withIDs(act.From.Items())))
 	}
 	return nil
+}
+
+// running is the record of an act that was authorized.
+func (c *BeginAct) running(s *State, m Meta) Act {
+	act := Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: ListOf(c.origins(s)...), Reclaims: c.Reclaims}
+	if c.Act == escrowRecover {
+		act.Recovers = c.Keys.Items()[0].Fingerprint
+	}
+	return act
 }
 
 func (c *BeginAct) begin(s *State, m Meta, alert string) error {

@@ -72,6 +72,7 @@ var kinds = map[string]kind{
 	seatAdmit:             {func() Command { return new(AdmitSeat) }, 3, MayManageCodes, false},
 	seatLevel:             {func() Command { return new(SetLevel) }, 3, MayManageCodes, false},
 	slotPartition:         {func() Command { return new(SetPartition) }, 3, MayManageCodes, false},
+	slotForget:            {func() Command { return new(ForgetSlot) }, 4, MayManageCodes, false},
 	"seat.leave":          {func() Command { return new(LeaveSlot) }, 3, MayReport, true},
 	"slot.rotation":       {func() Command { return new(SetRotation) }, 1, MayManageCodes, false},
 	keyDestroy:            {func() Command { return new(DestroyKey) }, 1, MayManageKeys, false},

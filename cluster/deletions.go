@@ -327,7 +327,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 				h.undelete(m.Time)
 				inv.Keys = with(inv.Keys, fp, h)
 			}
-			if gone && len(s.policiesOn(&RestoreKeys{Slot: c.Slot, Node: node, Keys: c.Keys}, m.Actor, m.Node)) == 0 {
+			if gone && !slices.ContainsFunc(ownActs(&RestoreKeys{}), s.CoveredAct) {
 				inv.Gone = without(inv.Gone, fp)
 				inv.Released = merged(inv.Released, []string{fp}, m.Time)
 			}

@@ -1,12 +1,9 @@
 package cluster
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
-// What has the effect of another act answers to the policies on that one, too. Else a policy would only say by which way
-// nobody may go. Where members speak an older Protocol it is as before: see policiesOn. around_test.go has the whole table.
+// What has the effect of another act answers to the policies on that one, too. Effects on who has access are computed (widening.go).
+// This file lists the others: what destroys keys, brings them back, changes codes or takes over accounts. around_test.go has the whole table.
 
 const (
 	keysRestore     = "keys.restore"
@@ -18,6 +15,9 @@ const (
 	accountPut      = "account.put"
 	accountReset    = "account.reset"
 	factorCertified = "factor.certificate"
+	appPut          = "app.put"
+	inviteAdd       = "invite.add"
+	trustSet        = "trust.set"
 )
 
 // effects are the acts that cmd of an actor at a node amounts to, besides its own.
@@ -32,37 +32,11 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 			acts = append(acts, syncRelease, syncBuild)
 		}
 		return acts
-	case *SetRecoveryCode:
-		another := !bytes.Equal(c.Public, s.Backup.Code.Public)
-		if another && s.Protocol() >= protocolRestore { // its holder reads the generated codes in the next backup
-			return []string{syncRelease, syncBuild, slotSetMode}
-		}
-		if another || len(c.Lock) > 0 { // all nodes wrap their keys for its holder
-			return []string{syncRelease, syncBuild}
-		}
-	case *ProtectBackups:
-		return []string{syncRelease, syncBuild}
 	case *AdmitSeat:
 		slot := s.Slots[c.Slot]
-		return s.admitting(slot, slot.Seats[c.Node])
-	case *SetLevel:
-		if s.opensLevel(c) {
-			return []string{syncRelease, syncBuild}
-		}
-	case *PutSplit: // tokens that take a shared code take part from then on
-		return s.effectsOfSplit(c)
-	case *PutApp:
-		if s.handsOut(c.App) && !s.onlyNarrows(c.App) { // whoever it runs as has the code
-			return []string{slotSetMode}
-		}
-	case *AddSigningClient: // a certificate is a signature, and the client signs as if it had the code
-		return []string{certificateIssue, slotSetMode}
-	case *ResumeSigningClient:
-		return append(s.effects(&AddSigningClient{}, actor, node), signingAdd)
-	case *SetTrust:
-		if c.Trust && s.opensWay(c.Trusted, c.Trusting) {
-			return []string{syncRelease, syncBuild}
-		}
+		return slot.departures(slot.Seats[c.Node])
+	case *ForgetSlot: // its tokens could come back with any guards
+		return []string{slotPartition, slotSetMode, seatLevel, seatAdmit}
 	case *SetRotation:
 		if c.Days > 0 { // nodes replace at once what is older
 			return []string{slotRotate}
@@ -108,14 +82,8 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 	switch c.Act {
 	case slotCreate:
-		acts := s.joining(s.Slots[c.Slot], Seat{Node: node, Mode: c.Mode})
 		if s.Slots[c.Slot].changesMode(node, c.Mode) {
-			acts = append(acts, modeChange()...)
-		}
-		return acts
-	case certificateImport, certificateIssue:
-		if s.Protocol() >= ProtocolRecords && c.changesPurpose(s) {
-			return slices.Clone(purposeActs)
+			return modeChange()
 		}
 	case slotSetMode: // the token gets another code
 		return []string{slotChangeCode}
@@ -139,20 +107,6 @@ func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 	return nil
 }
 
-// effectsOfSplit are those of setting custodians.
-func (s *State) effectsOfSplit(c *PutSplit) (acts []string) {
-	slot := s.Slots[c.Slot]
-	if p, _ := slot.Newest(); c.Split.Generation != p.Generation {
-		acts = append(acts, slotChangeCode)
-	}
-	for _, name := range c.Split.Nodes {
-		if seat := slot.Seats[name]; seat.Waits {
-			acts = append(append(acts, seatAdmit), s.joining(slot, seat)...)
-		}
-	}
-	return acts
-}
-
 // effectsOfLeaving are those of taking a slot off a node: its keys are out of reach there, and nobody can rebuild a code that
 // custodians have shared.
 func (s *State) effectsOfLeaving(slot, node string) (acts []string) {
@@ -163,28 +117,4 @@ func (s *State) effectsOfLeaving(slot, node string) (acts []string) {
 		acts = append(acts, custodyRemove)
 	}
 	return acts
-}
-
-// opensWay reports whether keys go from one node to another automatically once that one trusts it.
-func (s *State) opensWay(from, to string) bool {
-	if s.Trusts(to, from) {
-		return false
-	}
-	for _, slot := range s.Slots {
-		_, one := slot.Seats[from]
-		_, other := slot.Seats[to]
-		if one && other && slot.Sync.Mode == Automatic && slot.Takes(from) && slot.Takes(to) {
-			return true
-		}
-	}
-	return false
-}
-
-// onlyNarrows reports whether an application gets the same codes in the same way as before, or fewer.
-func (s *State) onlyNarrows(a App) bool {
-	old := s.Apps[a.Name]
-	if !a.Delivery.Manual {
-		old.Delivery.Manual = false
-	}
-	return slices.Equal(a.Slots, old.Slots) && slices.Equal(a.Nodes, old.Nodes) && a.Restart == old.Restart && a.Delivery.filled() == old.Delivery.filled()
 }

@@ -388,7 +388,7 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	if !set {
 		return refuse("recovery-no-policy")
 	}
-	asked, able := Approval{Asker: m.Actor, Node: m.Node, Slot: c.Slot}, 0
+	asked, able := Approval{Asker: m.Actor, Node: m.Node, Slot: c.Slot, From: ListOf(labels(s.withIDs(c.origins(s)))...)}, 0
 	for _, account := range s.Accounts {
 		if s.eligible(account, asked, p.Role) && (!p.Signed || account.signs()) {
 			able++

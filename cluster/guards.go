@@ -15,25 +15,6 @@ func Outside(slot, node string) string {
 	return refuse("outside", node, slot).Message
 }
 
-// joining are the acts that a new token in a slot amounts to: keys go there from now on, and somebody else has the code.
-func (s *State) joining(slot Slot, seat Seat) (acts []string) {
-	others := without(slot.Seats, seat.Node)
-	if s.Protocol() < protocolGuards || len(others) == 0 {
-		return nil
-	}
-	if slot.shares(seat) {
-		return nil // who has set its custodians has decided all that
-	}
-	acts = []string{slotCreate}
-	if slot.Sync.Mode == Automatic && slot.Sync.Takes(seat.Node) {
-		acts = append(acts, slotSync, syncRelease, syncBuild)
-	}
-	if seat.Mode != Generated || heldByPeople(others) {
-		acts = append(acts, slotSetMode)
-	}
-	return acts
-}
-
 // shares reports whether a token has the code of custodians who were set for it.
 func (s Slot) shares(seat Seat) bool {
 	p, split := s.Generation(seat.Generation)
@@ -41,28 +22,28 @@ func (s Slot) shares(seat Seat) bool {
 }
 
 // admitting are the acts that it amounts to when a token takes part in a slot.
-func (s *State) admitting(slot Slot, seat Seat) []string {
-	return append(s.joining(slot, seat), slot.departures(seat)...)
+func (s *State) admitting(slot Slot, seat Seat) (acts []string) {
+	if s.Protocol() < protocolAccess {
+		return s.listedJoining(slot, seat)
+	}
+	for _, c := range s.joining(slot, seat) {
+		acts = append(acts, actsOf(c)...)
+	}
+	return append(acts, slot.departures(seat)...)
 }
 
-// creation reports whether a node is creating a token in a slot, and under which policies others have approved that.
-func (s *State) creation(label, node string) (passed []string, begun bool) {
-	for _, act := range s.Acts {
-		if act.Act == slotCreate && act.Node == node && act.Object == "slot/"+label {
-			passed, begun = append(passed, act.Passed.Items()...), true
+// creation returns the latest act by which a node is creating a token in a slot, with the policies that any such act has passed.
+func (s *State) creation(label, node string) (latest Act, begun bool) {
+	var passed []string
+	for _, id := range sorted(s.Acts) {
+		if act := s.Acts[id]; act.Act == slotCreate && act.Node == node && act.Object == "slot/"+label {
+			if passed = append(passed, act.Passed.Items()...); !act.Started.Before(latest.Started) {
+				latest, begun = act, true
+			}
 		}
 	}
-	return passed, begun
-}
-
-// heldByPeople reports whether people have the code of some of these tokens.
-func heldByPeople(seats map[string]Seat) bool {
-	for _, seat := range seats {
-		if seat.Mode != Generated {
-			return true
-		}
-	}
-	return false
+	latest.Passed = ListOf(passed...)
+	return latest, begun
 }
 
 // mustWait reports whether a new token begins outside: something that it amounts to was not decided. Somebody who may decide
@@ -74,16 +55,24 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	if slot.awaitsCustodians(seat) {
 		return true
 	}
-	passed, _ := s.creation(slot.Label, m.Node)
-	for _, act := range s.admitting(slot, seat) {
-		if slices.Contains(passed, act) {
-			continue
-		}
-		if s.CoveredAct(act) || (act == slotSetMode || act == seatLevel) && Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil {
-			return true
-		}
-	}
-	return false
+	created, _ := s.creation(slot.Label, m.Node)
+	passed := created.Passed.Items()
+	decided := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil || slices.Contains(passed, seatAdmit)
+	return slices.ContainsFunc(s.admitting(slot, seat), func(act string) bool {
+		return !slices.Contains(passed, act) && (s.CoveredAct(act) || !decided && slices.Contains(officersActs, act))
+	})
+}
+
+// officersActs are what only security officers decide about a token and the keys that it brings.
+var officersActs = []string{slotSetMode, seatLevel, slotPartition, accountPut}
+
+// takePart stores a token that does not wait. It fills a vacancy, and is no former token any more.
+func (s *State) takePart(slot Slot, seat Seat) {
+	slot.fill(seat.Node)
+	slot.Former.Tokens = slot.Former.without(seat.Node, seat.Serial)
+	seat.Waits = false
+	s.putSeat(slot, seat)
+	s.regain(slot.Label, seat.Node)
 }
 
 // AdmitSeat lets a token take part in a slot that waits for that.
@@ -115,8 +104,6 @@ func (c *AdmitSeat) apply(s *State, _ Meta) error {
 	case !seat.Waits:
 		return refuse("takes-part", c.Node, c.Slot)
 	}
-	slot.fill(c.Node)
-	seat.Waits = false
-	s.putSeat(slot, seat)
+	s.takePart(slot, seat)
 	return nil
 }

@@ -183,6 +183,7 @@ func (c *ReportKeys) apply(s *State, m Meta) error {
 	s.Keys = with(s.Keys, c.Slot, with(s.Keys[c.Slot], m.Node, held))
 	if len(c.Put)+len(c.Remove) > 0 {
 		s.reconsider(c.Slot)
+		s.regain(c.Slot, m.Node)
 	}
 	return nil
 }

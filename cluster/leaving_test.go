@@ -68,7 +68,7 @@ func TestPoliciesOnRemovingASlot(t *testing.T) {
 	s := ruled(t)
 	remove := &BeginAct{ID: "a", Act: seatRemove, Object: "slot/payments", Slot: "payments", Permission: MayManageSlots}
 	names := func(node string) (acts []string) {
-		for _, p := range s.policiesOn(remove, anna, node) {
+		for _, p := range s.policiesOn(remove, Meta{Actor: anna, Node: node}) {
 			acts = append(acts, p.Act)
 		}
 		return acts

@@ -117,21 +117,3 @@ func (c *SetLevel) apply(s *State, _ Meta) error {
 	s.putSeat(slot, seat)
 	return nil
 }
-
-// opensLevel reports whether keys go automatically where they did not go before, once a token has another level.
-func (s *State) opensLevel(c *SetLevel) bool {
-	slot := s.Slots[c.Slot]
-	seat, seated := slot.Seats[c.Node]
-	if !seated || slot.Sync.Mode != Automatic || !slot.Takes(c.Node) {
-		return false
-	}
-	for node, other := range slot.Seats {
-		if node == c.Node || !slot.Takes(node) {
-			continue
-		}
-		if lowers(seat.Level, other.Level) && !lowers(c.Level, other.Level) || lowers(other.Level, seat.Level) && !lowers(other.Level, c.Level) {
-			return true
-		}
-	}
-	return false
-}

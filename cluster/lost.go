@@ -87,9 +87,9 @@ func (s *State) lostSlot(label string) LostSlot {
 }
 
 // formerUse is the purpose of a key that no node knows: as the backup says from which it is being restored, or as the lost cluster
-// had it. Empty: neither UseCA nor UseOCSP.
+// or a removed token had it. Empty: neither UseCA nor UseOCSP.
 func (s *State) formerUse(label, fp string) string {
-	use := s.lostSlot(label).Keys[fp].Use
+	use := stricterUse(s.lostSlot(label).Keys[fp].Use, s.originUse(label, fp))
 	for _, p := range s.Packages {
 		if p.Backup != nil && p.Slot == label {
 			use = stricterUse(use, p.Backup.Uses[fp])

@@ -273,7 +273,7 @@ func (s *State) forgetNode(node string, m Meta) {
 	s.silence(node, m)
 	s.removeTrust(node)
 	for _, label := range sorted(s.Slots) {
-		s.removeSeat(label, node)
+		s.removeSeat(label, node, m)
 	}
 	s.disinherit(n, m)
 	for _, name := range sorted(s.Apps) {

@@ -223,11 +223,13 @@ func (c *SetPartition) apply(s *State, m Meta) error {
 
 // deselect takes an account that is gone off all slots: another one of that name is another person.
 func (s *State) deselect(account string) {
-	for _, label := range sorted(s.Slots) {
-		slot := s.Slots[label]
-		if at := slices.Index(slot.Partition.Selected, account); at >= 0 {
-			slot.Partition.Selected = slices.Delete(slices.Clone(slot.Partition.Selected), at, at+1)
-			s.Slots = with(s.Slots, label, slot)
+	for _, slots := range []*map[string]Slot{&s.Slots, &s.Removed} {
+		for _, name := range sorted(*slots) {
+			slot := (*slots)[name]
+			if at := slices.Index(slot.Partition.Selected, account); at >= 0 {
+				slot.Partition.Selected = slices.Delete(slices.Clone(slot.Partition.Selected), at, at+1)
+				*slots = with(*slots, name, slot)
+			}
 		}
 	}
 }

@@ -27,6 +27,7 @@ const (
 	protocolOperator  = 3 // there is the role backup operator
 	protocolGuards    = 3 // votes and requests end with their node, and tokens wait to take part: see vouch.go, guards.go
 	protocolRestore   = 4 // a restore keeps the guards of slots and the purposes of keys, and suspends signing clients: see lost.go
+	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see former.go, widening.go
 )
 
 // Protocol is the highest Protocol that all members follow; 0 while there are none. It never goes down.

@@ -29,25 +29,13 @@ func (s *State) ChangesPurpose(slot, fp, kind string) bool {
 	return false
 }
 
-// changesPurpose reports whether an act stores such a certificate for its first key.
-func (c *BeginAct) changesPurpose(s *State) bool {
-	keys, kinds := c.Keys.Items(), c.Kinds.Items()
-	if len(kinds) == 0 { // it may be about all of them
-		kinds = KeyKinds()
-	}
-	return len(keys) > 0 && slices.ContainsFunc(kinds, func(kind string) bool { return s.ChangesPurpose(c.Slot, keys[0].Fingerprint, kind) })
-}
-
-// purposeActs are what a change of purpose amounts to: a new certificate, and a signing client for the key with the effects of that.
-var purposeActs = []string{certificateIssue, signingAdd, slotSetMode}
-
 // UnenforcedPolicy returns a policy that an act would evade by changing a key's purpose, because a member's program is too old to
 // ask for its approvals.
 func (s *State) UnenforcedPolicy(act string) (policy string, found bool) {
 	if s.Protocol() >= ProtocolRecords {
 		return "", false
 	}
-	for _, policy := range purposeActs {
+	for _, policy := range signActs {
 		if policy != act && s.CoveredAct(policy) {
 			return policy, true
 		}

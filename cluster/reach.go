@@ -4,43 +4,22 @@ import "slices"
 
 // Which policies a command answers to, besides the one on its own kind, and who can satisfy them.
 
-// policiesOn are the policies that cmd of an actor at a node has to satisfy, all of them. A command that has the
-// effect of another, or makes one person two, answers to those policies too.
-func (s *State) policiesOn(cmd Command, actor Actor, node string) []Policy {
-	acts := []string{cmd.Kind()}
-	switch c := cmd.(type) {
-	case *BeginAct:
-		acts = []string{c.Act}
-		if c.Act == keyRemoveHere { // done on each node, it destroys the key
-			acts = append(acts, keyDestroy)
-		}
-	case *SetPolicy:
-		acts = []string{policySet, c.Act}
-	case *RemovePolicy:
-		acts = []string{policySet, c.Act}
-	case *PutSplit:
-		if p, _ := s.Slots[c.Slot].Newest(); c.Split.Generation != p.Generation { // tokens will take a shared code
-			acts = append(acts, slotSetMode)
-		}
-	case *PutApp:
-		if c.App.Delivery.Manual && s.handsOut(c.App) { // the code leaves the people who hold it
-			acts = append(acts, slotSetMode)
-		}
-	case *SetSync:
-		if c.Sync.Mode == Automatic { // from then on keys go without anybody
-			acts = append(acts, syncRelease, syncBuild)
-		}
-	case *ReleaseKeys:
-		acts = append(acts, syncBuild) // a node makes the package at once
-	case *RestoreKeys:
-		acts = append(acts, syncRelease, syncBuild)
-	case *AddInvite:
-		acts = append(acts, "trust.set") // a new node is trusted by all
+// policiesOn are the policies that a command has to satisfy, all of them. One that widens access, has the effect of another, or
+// makes one person two answers to those policies too.
+func (s *State) policiesOn(cmd Command, m Meta) []Policy {
+	acts := ownActs(cmd)
+	var officers []Policy
+	if s.Protocol() < protocolAccess {
+		acts = append(acts, s.listedAccess(cmd, m.Node)...)
+	} else {
+		var widened []string
+		widened, officers = s.accessRules(cmd, m)
+		acts = append(acts, widened...)
 	}
-	acts = append(acts, s.effects(cmd, actor, node)...)
+	acts = append(acts, s.effects(cmd, m.Actor, m.Node)...)
 	for _, act := range sorted(s.Policies) {
 		p := s.Policies[act]
-		if s.makesApprover(cmd, actor, p.Role) || p.Signed && s.makesSigner(cmd, p) {
+		if s.makesApprover(cmd, m.Actor, p.Role) || p.Signed && s.makesSigner(cmd, p) {
 			acts = append(acts, act)
 		}
 	}
@@ -50,7 +29,28 @@ func (s *State) policiesOn(cmd Command, actor Actor, node string) []Policy {
 			rules = append(rules, p)
 		}
 	}
-	return rules
+	return append(rules, officers...)
+}
+
+// ownActs returns the acts that a command is in any State.
+func ownActs(cmd Command) []string {
+	switch c := cmd.(type) {
+	case *BeginAct:
+		if c.Act == keyRemoveHere { // done on each node, it destroys the key
+			return []string{c.Act, keyDestroy}
+		}
+	case *SetPolicy:
+		return []string{policySet, c.Act}
+	case *RemovePolicy:
+		return []string{policySet, c.Act}
+	case *ReleaseKeys: // a node makes the package at once
+		return []string{syncRelease, syncBuild}
+	case *RestoreKeys:
+		return []string{keysRestore, syncRelease, syncBuild}
+	case *AddInvite: // a new node is trusted by all
+		return []string{inviteAdd, trustSet}
+	}
+	return []string{actName(cmd)}
 }
 
 // makesApprover tells whether cmd gives a role to an account, or lets its actor log in to one that has it.

@@ -169,7 +169,7 @@ func TestPoliciesOnEffects(t *testing.T) {
 		"people's codes no more":     {app(func(a *App) { a.Delivery.Manual = false }), nil},
 	} {
 		var got []string
-		for _, p := range s.policiesOn(c.cmd, anna, "node1") {
+		for _, p := range s.policiesOn(c.cmd, Meta{Actor: anna, Node: "node1"}) {
 			got = append(got, p.Act)
 		}
 		if !slices.Equal(got, c.want) {

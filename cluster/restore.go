@@ -111,7 +111,7 @@ func (s *State) goOn(r Restoring, m Meta) error {
 	if err := check(r.Node.validate(), checkToken("generation", r.Generation)); err != nil {
 		return err
 	}
-	name, slots, accounts := r.Node.Name, s.Slots, s.Accounts
+	name, slots, removed, accounts := r.Node.Name, s.Slots, s.Removed, s.Accounts
 	old, same := s.Nodes[name]
 	same = same && old.Key == r.Node.Key
 	if r.Owner != nil {
@@ -138,11 +138,15 @@ func (s *State) goOn(r Restoring, m Meta) error {
 	}
 	s.Nodes = with(s.Nodes, name, node)
 	for _, label := range sorted(slots) {
-		if _, stays := s.Slots[label]; !stays { // what people decided about it holds for the token that it gets
-			slot := slots[label]
-			s.Slots = with(s.Slots, label, Slot{Label: label, Created: slot.Created, RotateEvery: slot.RotateEvery, RotateSince: slot.RotateSince, Sync: slot.Sync, Partition: slot.Partition})
+		lost := slots[label]
+		slot, stays := s.Slots[label]
+		if !stays { // what people decided about it holds for the token that it gets
+			slot = Slot{Label: label, Created: lost.Created, RotateEvery: lost.RotateEvery, RotateSince: lost.RotateSince, Sync: lost.Sync, Partition: lost.Partition}
 		}
+		slot.Former = lost.Former // the tokens that are lost now leave vacancies
+		s.Slots = with(s.Slots, label, slot)
 	}
+	s.Removed = removed
 	s.Accounts = accounts // with their roles for those slots
 	for _, id := range sorted(s.Packages) {
 		if m.Time.Before(s.Packages[id].Expires) {

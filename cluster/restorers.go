@@ -111,6 +111,7 @@ func (s *State) unfinished(open []string) (stuck []blocked) {
 	trial.Nodes = map[string]Node{rehearsalNode: {Name: rehearsalNode, Protocol: Protocol, Joined: time.Unix(1, 0)}}
 	trial.Keys, trial.Slots = nil, map[string]Slot{}
 	for label, slot := range s.Slots {
+		slot.Former = Former{} // vacancies decide about the first tokens
 		trial.Slots[label] = slot.vacated(func(string) bool { return true })
 	}
 	closed := trial.closeAccounts(open)
@@ -148,7 +149,7 @@ func (s *State) restoreSteps() []restoreStep {
 	for _, label := range sorted(s.Slots) {
 		v, _ := s.Slots[label].Vacancy(rehearsalNode)
 		steps = append(steps,
-			restoreStep{"creating slot " + label, &BeginAct{Act: slotCreate, Slot: label, Permission: MayManageSlots, Mode: v.Mode}},
+			restoreStep{"creating slot " + label, &BeginAct{Act: slotCreate, Object: "slot/" + label, Slot: label, Permission: MayManageSlots, Mode: v.Mode}},
 			restoreStep{"restoring the keys of slot " + label, &BeginAct{Act: backupRestore, Slot: label, Permission: MaySynchronize}})
 	}
 	for _, name := range sorted(s.SigningClients) {
@@ -178,7 +179,7 @@ func (s *State) blocks(step restoreStep) (blocked, bool) {
 			continue
 		}
 		request := Approval{Asker: asker, Node: rehearsalNode, Slot: slotOf(step.cmd), Votes: votes}
-		rules := s.policiesOn(step.cmd, asker, rehearsalNode)
+		rules := s.policiesOn(step.cmd, Meta{Node: rehearsalNode, Actor: asker})
 		at := slices.IndexFunc(rules, func(p Policy) bool { return s.missing(request, []Policy{p}) > 0 })
 		if at < 0 {
 			return blocked{}, false

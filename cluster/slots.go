@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 	"time"
 )
@@ -18,6 +19,7 @@ type Slot struct {
 	Partition Partition `json:"partition,omitzero" since:"3"` // what it is for, and who uses it
 
 	Vacant []Vacancy `json:"vacant,omitempty" since:"4"` // tokens that were lost in a restore and are not replaced yet
+	Former Former    `json:"former,omitzero" since:"4"`  // tokens that have left it
 }
 
 // Seat is what one node has in a slot.
@@ -43,6 +45,8 @@ type Seat struct {
 
 	Level    int  `json:"level,omitempty" since:"3"`    // how well the token guards its keys, 1 to 3; 0: nobody has said: see levels.go
 	Software bool `json:"software,omitempty" since:"3"` // its keys are files, as the node says, so Level is 1
+
+	From List[string] `json:"from,omitzero" since:"4"` // IDs of the slots whose keys it had when it came: see origins.go
 }
 
 // CodeFacts is what a node tells of the authentication code of a seat: never the code, only what has
@@ -117,7 +121,7 @@ func (c *PutSeat) validate() error {
 	seat := &c.Seat
 	return check(checkLabel(c.Slot), checkLine("module name", seat.Module, 64), checkLine("token serial", seat.Serial, maxSerial),
 		checkOneOf("mode", seat.Mode, Generated, Manual, Shared), checkSeat(seat.State, seat.Reason, seat.Receiver),
-		checkRange("shortest code", seat.MinCode, 0, maxCode), checkRange("longest code", seat.MaxCode, seat.MinCode, maxCode), seat.CodeFacts.validate(), seat.Wrapping.validate(),
+		checkRange("shortest code", seat.MinCode, 0, maxCode), checkRange("longest code", seat.MaxCode, seat.MinCode, maxCode), seat.CodeFacts.validate(), seat.Wrapping.validate(), checkOrigins(seat.From),
 		checkRange("generation", seat.Generation, 0, maxGeneration), checkRange("next generation", seat.Next, 0, maxGeneration),
 		checkOneOf("way in which keys travel", c.Sync, "", Automatic, OnApproval, ByHand))
 }
@@ -128,50 +132,64 @@ func checkSeat(state SeatState, reason, receiver string) error {
 }
 
 func (c *PutSeat) apply(s *State, m Meta) error {
+	old, seated := s.Slots[c.Slot].Seats[m.Node]
+	slot, seat, err := c.place(s, m)
+	if err != nil {
+		return err
+	}
+	seat.Waits = (!seated || old.Serial != seat.Serial || old.Waits) && s.mustWait(slot, seat, m)
+	if seat.Mode != Shared && old.Mode == Shared {
+		slot.leaves(m.Node)
+	}
+	if seat.Waits {
+		s.putSeat(slot, seat)
+	} else {
+		s.takePart(slot, seat)
+	}
+	return nil
+}
+
+// place returns the seat as it is to be, and its slot, which does not have it yet.
+func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
+	seat := c.Seat
+	seat.Node, seat.Since, seat.By, seat.Level = m.Node, m.Time, m.Actor.String(), 0
+	slot, there := s.Slots[c.Slot]
 	for _, label := range sorted(s.Slots) {
-		if other, ok := s.Slots[label].Seats[m.Node]; ok && label != c.Slot && other.Serial == c.Seat.Serial {
-			return refuse("token-elsewhere", other.Serial, label)
+		if other, ok := s.Slots[label].Seats[m.Node]; ok && label != c.Slot && other.Serial == seat.Serial {
+			return slot, seat, refuse("token-elsewhere", other.Serial, label)
 		}
 	}
-	slot, ok := s.Slots[c.Slot]
-	if !ok {
-		if len(s.Slots) >= maxSlots {
-			return refuse("slots-full", len(s.Slots))
-		}
-		slot = Slot{Label: c.Slot, Created: m.Time}
-		if c.Sync != "" && !s.GuardsTravel() { // else it begins by hand, and another way is asked for
+	if !there && len(s.Slots) >= maxSlots {
+		return slot, seat, refuse("slots-full", len(s.Slots))
+	}
+	old, seated := slot.Seats[m.Node]
+	if seated && old.State == seat.State {
+		seat.Since = old.Since
+	}
+	if seated && old.Serial == seat.Serial {
+		seat.Level, seat.From = old.Level, old.From
+		return slot, seat, nil
+	}
+	created, _ := s.creation(c.Slot, m.Node)
+	seat.From = ListOf(slices.Compact(slices.Sorted(slices.Values(append(seat.From.Items(), created.From.Items()...))))...)
+	origins := s.withIDs(seat.From.Items())
+	if !there {
+		slot = s.newSlot(c.Slot, origins, m)
+		if c.Sync != "" && c.Sync != slot.Sync.Mode && !s.GuardsTravel() { // else it begins by hand, and another way is asked for
 			slot.Sync = SyncPolicy{Mode: c.Sync, Set: m.Time, By: m.Actor.String(), Version: s.Index}
 		}
 	}
-	seat := c.Seat
-	seat.Node, seat.Since, seat.By = m.Node, m.Time, m.Actor.String()
-	if old, ok := slot.Seats[m.Node]; ok && old.State == seat.State {
-		seat.Since = old.Since
-	}
-	if old, ok := slot.Seats[m.Node]; ok && old.Serial != seat.Serial { // what the other token held was not removed from this one
+	if seated { // what the other token held was not removed from this one
+		if s.Protocol() >= protocolAccess {
+			slot = s.retired(slot, m.Node, m)
+		}
 		s.dropInventory(c.Slot, m.Node)
-	} else if !ok {
+	} else {
 		s.comesBack(c.Slot, m.Node, seat.Serial)
 	}
-	seat.Level = 0
-	if old := slot.Seats[m.Node]; old.Serial == seat.Serial {
-		seat.Level = old.Level
-	} else {
-		s.succeed(&slot, &seat)
-	}
-	if old, ok := slot.Seats[m.Node]; !ok || old.Serial != seat.Serial || old.Waits {
-		seat.Waits = s.mustWait(slot, seat, m)
-	} else {
-		seat.Waits = false
-	}
-	if !seat.Waits {
-		slot.fill(m.Node)
-	}
-	if seat.Mode != Shared && slot.Seats[m.Node].Mode == Shared {
-		slot.leaves(m.Node)
-	}
-	s.putSeat(slot, seat)
-	return nil
+	s.succeed(&slot, &seat)
+	s.welcome(&slot, &seat, origins, created)
+	return slot, seat, nil
 }
 
 // putSeat stores seat in slot.
@@ -270,8 +288,8 @@ func (c *SetRotation) apply(s *State, m Meta) error {
 	return nil
 }
 
-// RemoveSeat forgets what a node has in a slot, and the slot with its last seat. The token itself stays
-// as it is.
+// RemoveSeat takes the token of a node out of a slot, which ends with its last token. The token itself stays
+// as it is, and its guards are remembered: see former.go.
 type RemoveSeat struct {
 	Slot   string `json:"slot"`
 	Node   string `json:"node"`
@@ -296,12 +314,12 @@ func (c *RemoveSeat) apply(s *State, m Meta) error {
 	if err := s.keepsShared(c.Slot, c.Node, c.GiveUp); err != nil {
 		return err
 	}
-	s.removeSeat(c.Slot, c.Node)
+	s.removeSeat(c.Slot, c.Node, m)
 	return nil
 }
 
 // removeSeat drops a seat and its inventory, where there is one.
-func (s *State) removeSeat(label, node string) {
+func (s *State) removeSeat(label, node string, m Meta) {
 	slot := s.Slots[label]
 	if _, ok := slot.Seats[node]; !ok {
 		if _, left := s.Keys[label][node]; left {
@@ -309,14 +327,14 @@ func (s *State) removeSeat(label, node string) {
 		}
 		return
 	}
-	if len(slot.Seats) == 1 {
+	if slot = s.retired(slot, node, m); len(slot.Seats) == 0 {
+		s.shelve(slot)
 		s.Slots, s.Keys = without(s.Slots, label), without(s.Keys, label)
 		s.ungrant(label)
 		s.reconsider(label)
 		s.forgetSigning(func(c SigningClient) bool { return c.Slot == label }) // another slot may get its name
 		return
 	}
-	slot.Seats = without(slot.Seats, node)
 	if len(slot.Custody) > 0 {
 		slot.leaves(node)
 		slot.forget()

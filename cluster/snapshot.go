@@ -74,11 +74,10 @@ func (s *State) encode(to io.Writer) error {
 	putAll(w, "trust", s.Trust)
 	putAll(w, "invite", s.Invites)
 	for _, label := range sorted(s.Slots) {
-		slot := s.Slots[label]
-		seats := slot.Seats
-		slot.Seats = nil
-		w.put(record{Type: "slot", Key: label, Value: slot})
-		putAll(w, "seat", seats)
+		w.putSlot("slot", label, s.Slots[label])
+	}
+	for _, id := range sorted(s.Removed) {
+		w.putSlot("removed", id, s.Removed[id])
 	}
 	s.encodeKeys(w)
 	for _, id := range sorted(s.Packages) {
@@ -281,6 +280,8 @@ func (r *reader) record(n int, line []byte) error {
 		return set(&s.Backup.Keys, raw.Key, raw.Value)
 	case "backup":
 		return unmarshal(raw.Value, &s.Backup)
+	case "removed", "removed-key", "slot-key":
+		return r.former(raw)
 	case "lost-slot", "lost-key":
 		return r.lost(raw)
 	case "end":

@@ -37,6 +37,8 @@ type State struct {
 
 	Destroyed map[string]Destruction `json:"destroyed"` // by Destruction.Name: keys that are destroyed everywhere by order
 
+	Removed map[string]Slot `json:"removed,omitempty" since:"4"` // by Slot.ID: slots that have lost their last token
+
 	Backup Backup `json:"backup,omitzero" since:"3"`
 
 	Escrow Escrow `json:"escrow,omitzero" since:"3"`

@@ -34,13 +34,22 @@ func (a Approval) Asks() Command {
 // rules are the policies on what an approval is about, as they are now.
 func (s *State) rules(a Approval) []Policy {
 	if a.Repeats() && len(a.Data) == 0 {
-		return s.policiesOn(&BeginAct{Act: a.Act, Slot: a.Slot}, a.Asker, a.Node)
+		return s.policiesOn(&BeginAct{Act: a.Act, Slot: a.Slot}, s.asking(a))
 	}
 	cmd, err := decodeCommand(a.Kind, a.Data)
 	if err != nil {
 		return nil
 	}
-	return s.policiesOn(cmd, a.Asker, a.Node)
+	return s.policiesOn(cmd, s.asking(a))
+}
+
+// asking is the Meta with which a request would be carried out. Its time is that of the last audit entry: after a vote, that of the vote.
+func (s *State) asking(a Approval) Meta {
+	m := Meta{Time: a.Created, Node: a.Node, Actor: a.Asker}
+	if n := len(s.Audit); n > 0 {
+		m.Time = s.Audit[n-1].Time
+	}
+	return m
 }
 
 // mayDecide tells whether an actor may approve or reject, now and under the policies as they are.

@@ -1,0 +1,306 @@
+package cluster
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// Who has access to the keys of a slot, derived from the State. Pages show it, and authorization compares it (widening.go).
+
+// grounds is everything besides a slot itself that access to its keys depends on. Grants are derived from nothing else, so equal
+// grounds need no comparison.
+type grounds struct {
+	accounts map[string]Account
+	policies map[string]Policy
+	apps     map[string]App
+	clients  map[string]SigningClient
+	code     RecoveryCode
+	cards    BackupCards
+	trust    map[string][]Edge
+
+	removed bool // the slot is a removed one: roles and signing clients for its label do not count
+}
+
+func (s *State) grounds() grounds {
+	return grounds{accounts: s.Accounts, policies: s.Policies, apps: s.Apps, clients: s.SigningClients, code: s.Backup.Code, cards: s.Backup.Cards, trust: s.Trust}
+}
+
+// all returns the grants and limits of a slot. If key is set, signing clients count only if they may use it.
+func (g grounds) all(slot Slot, key *keyFacts) []access.Grant {
+	return slices.Concat(g.holders(slot, key), g.places(slot), slot.formerPlaces())
+}
+
+// holders returns the people and programs with access to a slot on any node, and its limits.
+func (g grounds) holders(slot Slot, key *keyFacts) []access.Grant {
+	return inSlot(slot.Label, slices.Concat(g.people(slot), g.applications(slot), g.signers(slot, key), g.backups(), slot.limits()))
+}
+
+func inSlot(label string, grants []access.Grant) []access.Grant {
+	for i := range grants {
+		grants[i].Slot = label
+	}
+	return grants
+}
+
+// approvals is how many people must approve something that answers to the policies on some acts.
+func (g grounds) approvals(acts ...string) (most int) {
+	for _, act := range acts {
+		most = max(most, g.policies[act].Needs)
+	}
+	return most
+}
+
+// people returns the accounts that work with the keys, and those that can give themselves access. A crypto officer signs with a key by
+// issuing a certificate. A security officer takes a code, replaces the recovery code, brings in a node, or acts as a crypto officer.
+func (g grounds) people(slot Slot) (grants []access.Grant) {
+	signing := g.approvals(certificateIssue)
+	deciding := min(g.approvals(slotSetMode), g.approvals(inviteAdd, trustSet), max(g.approvals(accountPut), signing))
+	for _, name := range sorted(g.accounts) {
+		a := g.accounts[name]
+		if a.Disabled {
+			continue
+		}
+		for _, r := range a.Roles {
+			switch {
+			case r.Role == SecurityOfficer:
+				grants = append(grants, access.Grant{Way: access.Officer, Name: name, Approvals: deciding})
+			case r.Role == CryptoOfficer && (len(r.Slots) == 0 || !g.removed && slices.Contains(r.Slots, slot.Label)):
+				grants = append(grants, access.Grant{Way: access.Role, Name: name, Approvals: signing, Barred: !slot.Partition.Admits(name)})
+			}
+		}
+	}
+	return grants
+}
+
+// orAll returns names in order, or access.All if there are none.
+func orAll(names []string) []string {
+	if len(names) == 0 {
+		return []string{access.All}
+	}
+	return slices.Sorted(slices.Values(names))
+}
+
+// applications returns those that get codes of a slot, also on nodes that have no token yet.
+func (g grounds) applications(slot Slot) (grants []access.Grant) {
+	for _, name := range sorted(g.apps) {
+		a := g.apps[name]
+		if !a.Delivery.Delivers() || !slices.Contains(a.Slots, slot.Label) {
+			continue
+		}
+		d := a.Delivery.filled()
+		grant := access.Grant{Way: access.App, Name: name, Members: orAll(a.Nodes), Terms: terms(d.Kind, d.Owner, d.Group, d.Mode, a.Restart.Kind, a.Restart.Target)}
+		grants = append(grants, grant)
+		if grant.Way = access.AppManual; d.Manual {
+			grants = append(grants, grant)
+		}
+	}
+	return grants
+}
+
+func terms(parts ...string) string { return ListOf(parts...).encoded }
+
+// signers returns the signing clients of a slot, also those that have expired.
+func (g grounds) signers(slot Slot, key *keyFacts) (grants []access.Grant) {
+	for _, name := range sorted(g.clients) {
+		c := g.clients[name]
+		if !g.removed && c.Slot == slot.Label && !c.Suspended && (key == nil || key.signsFor(c, slot)) {
+			grants = append(grants, access.Grant{Way: access.Client, Name: name, Until: c.Until, Terms: c.Token + c.Certificate})
+		}
+	}
+	return grants
+}
+
+// backups returns who can open the backups that are created from now on.
+func (g grounds) backups() (grants []access.Grant) {
+	if digest := g.code.Digest(); digest != "" {
+		grants = append(grants, access.Grant{Way: access.RecoveryCode, Name: CheckValue(digest), Terms: digest})
+		if len(g.code.Lock) > 0 {
+			grants = append(grants, access.Grant{Way: access.BackupKey, Name: CheckValue(digest), Terms: string(g.code.Lock)})
+		}
+	}
+	if g.cards.Need > 0 {
+		holders := map[string]bool{}
+		for _, card := range g.cards.Known {
+			if card.Share > 0 {
+				holders[card.Holder] = true
+			}
+		}
+		grants = append(grants, access.Grant{Way: access.Cards, Members: sorted(holders), Together: g.cards.Need, Terms: string(g.cards.Lock)})
+	}
+	return grants
+}
+
+// limits returns what a slot is for, who uses it, and which keys leave a token without a person.
+func (s Slot) limits() (grants []access.Grant) {
+	if p := s.Partition; !p.restricted() || len(p.Selected) > 0 {
+		grants = append(grants, access.Grant{Way: access.Accounts, Members: orAll(p.Selected)})
+	}
+	for _, use := range Uses() {
+		if s.Partition.Allows(use) {
+			grants = append(grants, access.Grant{Way: access.Use, Name: use})
+		}
+	}
+	for _, family := range KeyFamilies() {
+		if s.Sync.Mode == Automatic && s.Sync.Moves(Held{Type: family}) {
+			grants = append(grants, access.Grant{Way: access.Travel, Name: family, Members: orAll(s.Sync.Nodes), Terms: strconv.Itoa(s.Sync.Most)})
+		}
+	}
+	return grants
+}
+
+// places returns the tokens of a slot, who has their codes, and between which of them keys go automatically.
+func (g grounds) places(slot Slot) (grants []access.Grant) {
+	newest, _ := slot.Newest()
+	senders := map[string]int{} // their levels
+	for _, node := range sorted(slot.Seats) {
+		seat := slot.Seats[node]
+		token := tokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Waited: seat.Waits})
+		if slot.shares(seat) {
+			token = token[:1] // the split says who has its code
+		}
+		if slices.Contains(newest.Nodes, node) { // it takes part as soon as it has the custodians' code
+			token[0].Waits = false
+		}
+		if !token[0].Waits && slot.Sync.Mode == Automatic && slot.Sync.Takes(node) {
+			senders[node] = seat.Level
+		}
+		grants = append(grants, token...)
+	}
+	for _, p := range slot.Custody {
+		grants = append(grants, access.Grant{Way: access.Custodians, Name: strconv.Itoa(p.Generation), Members: p.Holders(), Together: p.Threshold, Terms: p.Check})
+	}
+	for _, to := range sorted(senders) {
+		from, level := make([]string, 0, len(senders)), senders[to]
+		for _, e := range g.trust[to] {
+			if high, sends := senders[e.Node]; sends && e.Holds() && !lowers(high, level) {
+				from = append(from, e.Node)
+			}
+		}
+		if len(from) > 0 {
+			grants = append(grants, access.Grant{Way: access.Copy, Node: to, Members: from})
+		}
+	}
+	return inSlot(slot.Label, grants)
+}
+
+// formerPlaces returns the tokens that have left a slot, and who has their codes.
+func (s Slot) formerPlaces() (grants []access.Grant) {
+	for _, t := range s.Former.Tokens {
+		grants = append(grants, tokenGrants(t)...)
+	}
+	for i := range grants {
+		grants[i].Removed = true
+	}
+	return inSlot(s.Label, grants)
+}
+
+// tokenGrants returns the grant for the node of a token, and then those for its code.
+func tokenGrants(t FormerToken) (grants []access.Grant) {
+	ways := []access.Way{access.Node}
+	switch t.Mode {
+	case Manual:
+		ways = append(ways, access.Code)
+	case Shared:
+		ways = append(ways, access.Custodians)
+	}
+	if t.Mode == Generated || t.Kept {
+		ways = append(ways, access.Unattended)
+	}
+	for _, way := range ways {
+		grants = append(grants, access.Grant{Way: way, Node: t.Node, Token: t.Serial, Waits: t.Waited})
+	}
+	return grants
+}
+
+// SlotAccess returns who can use or obtain keys of a slot at some time, and the limits of the slot.
+func (s *State) SlotAccess(label string, now time.Time) []access.Grant {
+	slot, there := s.Slots[label]
+	if !there {
+		return nil
+	}
+	return effective(s.grounds().all(slot, nil), now)
+}
+
+// effective leaves out what gives nobody access now.
+func effective(grants []access.Grant, now time.Time) []access.Grant {
+	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Barred || !g.Until.IsZero() && !now.Before(g.Until) })
+}
+
+// KeyAccess returns who can use or obtain a key at some time: in each current or removed slot that has or had it, and through escrow.
+func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Grant) {
+	for _, slot := range s.allSlots() {
+		if s.knows(slot, fingerprint) || s.current(slot) && s.knowsKey(slot.Label, fingerprint) {
+			grants = append(grants, s.accessIn(slot, fingerprint)...)
+		}
+	}
+	e, kept := s.Escrow.Keys[fingerprint]
+	if !kept {
+		return effective(grants, now)
+	}
+	grants = append(grants, s.escrowGrant(e.Slot, e.Master))
+	for _, slot := range s.allSlots() { // the code of a token with the master escrow key is enough to unwrap the copy there
+		if s.knows(slot, e.Master) {
+			for _, g := range s.accessIn(slot, e.Master) {
+				if g.ViaEscrow = true; g.Token != "" || g.Way == access.Custodians || g.Way == access.App || g.Way == access.AppManual {
+					grants = append(grants, g)
+				}
+			}
+		}
+	}
+	return effective(grants, now)
+}
+
+// accessIn returns the grants of a slot as they apply to one key.
+func (s *State) accessIn(slot Slot, fp string) []access.Grant {
+	g, key := s.grounds(), s.keyFacts(slot, fp)
+	g.removed = !s.current(slot)
+	grants := g.all(slot, &key)
+	for i := range grants {
+		grant := &grants[i]
+		if grant.Removed = grant.Removed || g.removed; !grant.Removed && grant.Node != "" {
+			_, has := s.Keys[slot.Label][grant.Node].Keys[fp]
+			grant.Lacks = !has
+		}
+	}
+	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Waits && g.Lacks })
+}
+
+// escrowGrant says who decides about a key that is in escrow for a master escrow key.
+func (s *State) escrowGrant(label, master string) access.Grant {
+	g := access.Grant{Way: access.Escrow, Slot: label, Name: s.Escrow.Masters[master].Label, Terms: master}
+	if p, set := s.Policies[escrowRecover]; set {
+		g.Approvals = p.Needs
+		g.Members = slices.DeleteFunc(sorted(s.Accounts), func(name string) bool { return !s.eligible(s.Accounts[name], Approval{Slot: label}, p.Role) })
+	}
+	return g
+}
+
+// keyFacts is what decides which signing clients may use a key.
+type keyFacts struct {
+	names []string // by which a client can be limited to it, on any node
+	kinds []string // what it is for; several if an act does not say
+}
+
+func (s *State) keyFacts(slot Slot, fp string) keyFacts {
+	names, kind := map[string]bool{fp: true, slot.Former.Keys[fp].Label: true}, cmp.Or(s.useIn(slot, fp), UseOther)
+	if s.current(slot) {
+		kind = s.KeyKind(slot.Label, fp)
+		for _, inv := range s.Keys[slot.Label] {
+			names[inv.Keys[fp].Label], names[inv.Keys[fp].ID] = true, true
+		}
+	}
+	return keyFacts{names: slices.Collect(maps.Keys(names)), kinds: []string{kind}}
+}
+
+// signsFor reports whether a signing client of a slot may use the key. A key without names stands for any.
+func (k keyFacts) signsFor(c SigningClient, slot Slot) bool {
+	named := len(c.Keys) == 0 || len(k.names) == 0 || slices.ContainsFunc(c.Keys, func(name string) bool { return slices.Contains(k.names, name) })
+	return named && slices.ContainsFunc(k.kinds, func(kind string) bool {
+		return slices.Contains(c.Uses, kind) && slot.Refuses(Actor{}, UsesOfKey(kind)...) == nil
+	})
+}

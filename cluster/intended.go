@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// An act on an HSM changes the State only later, by the reports of its node. So it says beforehand what it is to achieve.
+
+const keyRename = "key.rename"
+
+// KeyNames are the label and the ID of a key.
+type KeyNames struct {
+	Label string `json:"label"`
+	ID    string `json:"id"` // hexadecimal
+}
+
+// unknownToken stands for the serial number of a token that is not created yet.
+const unknownToken = "new"
+
+// intended returns what the result of an act would widen. It may change s, which is a copy.
+func (c *BeginAct) intended(s *State, m Meta) []access.Change {
+	slot, there := s.Slots[c.Slot]
+	switch {
+	case c.Act == slotCreate:
+		put := PutSeat{Slot: c.Slot, Seat: Seat{Module: c.Module, Serial: cmp.Or(c.Token, unknownToken), Mode: c.Mode, CodeFacts: CodeFacts{Kept: c.Kept}}}
+		s.Acts = map[string]Act{"": c.running(s, m)}
+		slot, seat, err := put.place(s, m)
+		if err != nil {
+			return nil
+		}
+		return s.joining(slot, seat)
+	case !there:
+		return nil
+	case c.Act == slotSetMode && c.Mode != "":
+		seat, after := slot.Seats[m.Node], slot
+		seat.Mode, seat.Kept = c.Mode, c.Kept
+		after.Seats = with(slot.Seats, m.Node, seat)
+		return access.Widened(s.grounds().places(slot), s.grounds().places(after))
+	}
+	return append(c.bringing(s, slot, m.Node), c.changingKey(s, slot)...)
+}
+
+// bringing returns what is widened for keys that come from a backup or from escrow.
+func (c *BeginAct) bringing(s *State, slot Slot, node string) (changes []access.Change) {
+	origins := s.withIDs(c.origins(s))
+	var key *keyFacts
+	if keys := c.Keys.Items(); c.Act == escrowRecover && len(keys) == 1 {
+		fp := keys[0].Fingerprint
+		e := s.Escrow.Keys[fp]
+		key = &keyFacts{kinds: []string{e.Use}}
+		if len(origins) == 0 && !s.knows(slot, fp) { // its slot is forgotten, so no token is known to be good enough
+			origins = []Slot{{Label: e.Slot}}
+		}
+		for _, origin := range origins {
+			if use := s.useIn(origin, fp); use != "" && use != e.Use {
+				changes = append(changes, access.Change{Grant: purposeLimit(slot.Label, e.Use), Key: fp, From: origin.Label})
+			}
+		}
+	}
+	slot = s.inheriting(slot, origins)
+	for _, origin := range origins {
+		changes = append(changes, s.arriving(origin, slot, slot.Seats[node], key)...)
+	}
+	return changes
+}
+
+// changingKey returns what is widened for a key that gets other names, another purpose, or a copy in escrow.
+func (c *BeginAct) changingKey(s *State, slot Slot) (changes []access.Change) {
+	fp := ""
+	if keys := c.Keys.Items(); len(keys) > 0 {
+		fp = keys[0].Fingerprint
+	}
+	if c.Escrow != "" {
+		changes = append(changes, access.Change{Grant: s.escrowGrant(slot.Label, c.Escrow), Key: fp})
+	}
+	if fp == "" || !slices.Contains([]string{keyRename, certificateIssue, certificateImport, escrowRecover}, c.Act) {
+		return changes
+	}
+	before := s.keyFacts(slot, fp)
+	after := before
+	switch kinds := c.Kinds.Items(); {
+	case c.Act == keyRename:
+		after.names = append(slices.Clip(before.names), c.Renamed.Label, c.Renamed.ID)
+	case c.Act == escrowRecover && !s.knows(slot, fp):
+		return changes
+	case c.Act == escrowRecover: // it comes back with the certificate that it had then
+		after.kinds = []string{s.Escrow.Keys[fp].Use}
+	case len(kinds) > 0:
+		after.kinds = kinds
+	default: // it may be about all of them
+		after.kinds = KeyKinds()
+	}
+	gained := inSlot(slot.Label, s.grounds().signers(slot, &after))
+	for _, kind := range after.kinds {
+		if s.ChangesPurpose(slot.Label, fp, kind) {
+			gained = append(gained, purposeLimit(slot.Label, kind))
+		}
+	}
+	for _, change := range access.Widened(s.grounds().signers(slot, &before), gained) {
+		change.Key = fp
+		changes = append(changes, change)
+	}
+	return changes
+}
+
+func purposeLimit(label, kind string) access.Grant {
+	return access.Grant{Way: access.Purpose, Name: kind, Slot: label}
+}

@@ -1,0 +1,262 @@
+package cluster
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// Keys that come into a slot on a token, from a backup or from escrow may be known in other slots, current or removed: their origins.
+// A slot that has nothing of its own takes over the guards of the origin. What is still wider than there needs approval.
+
+// Origins returns the IDs of the other slots that have or had some of these keys, in order. Keys that the slot with the label
+// knows are already under its guards, and do not count.
+func (s *State) Origins(label string, prints []string) (ids []string) {
+	if s.Protocol() < protocolAccess {
+		return nil
+	}
+	target, there := s.Slots[label]
+	prints = slices.DeleteFunc(slices.Clone(prints), func(fp string) bool { return there && s.knows(target, fp) })
+	for _, slot := range s.allSlots() {
+		if (!there || slot.ID() != target.ID()) && slices.ContainsFunc(prints, func(fp string) bool { return s.knows(slot, fp) }) {
+			ids = append(ids, slot.ID())
+		}
+	}
+	return slices.Sorted(slices.Values(ids))
+}
+
+// allSlots returns the current slots and then the removed ones, each in order.
+func (s *State) allSlots() []Slot {
+	all := make([]Slot, 0, len(s.Slots)+len(s.Removed))
+	for _, slots := range []map[string]Slot{s.Slots, s.Removed} {
+		for _, name := range sorted(slots) {
+			all = append(all, slots[name])
+		}
+	}
+	return all
+}
+
+// current reports whether a slot is not a removed one.
+func (s *State) current(slot Slot) bool {
+	now, there := s.Slots[slot.Label]
+	return there && now.Created.Equal(slot.Created)
+}
+
+// withIDs returns the slots with some IDs, as far as they are still known.
+func (s *State) withIDs(ids []string) []Slot {
+	if len(ids) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return !slices.Contains(ids, slot.ID()) })
+}
+
+// knows reports whether a key is or was under the guards of a slot. Keys on a token that waits are not.
+func (s *State) knows(slot Slot, fp string) bool {
+	if _, former := slot.Former.Keys[fp]; former || !s.current(slot) {
+		return former
+	}
+	for node, inv := range s.Keys[slot.Label] {
+		_, has := inv.Keys[fp]
+		if _, had := inv.Gone[fp]; (has || had) && !slot.Seats[node].Waits {
+			return true
+		}
+	}
+	d, _ := s.Destruction(slot.Label, fp)
+	e := s.Escrow.Keys[fp]
+	_, lost := s.lostBy(slot)[fp]
+	return lost || slot.had(d.Slot, d.Time) || slot.had(e.Slot, e.Time)
+}
+
+// origins returns the IDs of the slots whose keys or token an act brings into its slot. For a token that comes back it can be that slot.
+func (c *BeginAct) origins(s *State) []string {
+	if s.Protocol() < protocolAccess {
+		return nil
+	}
+	switch c.Act {
+	case backupRestore, escrowRecover:
+		var prints []string
+		for _, k := range c.Keys.Items() {
+			prints = append(prints, k.Fingerprint)
+		}
+		return s.Origins(c.Slot, prints)
+	case slotCreate:
+		ids := c.From.Items()
+		for _, slot := range s.allSlots() { // serial numbers are not unique, so under another label only the keys count
+			if _, known := slot.Former.token(c.Module, c.Token); known && slot.Label == c.Slot {
+				ids = append(ids, slot.ID())
+			}
+		}
+		return slices.Compact(slices.Sorted(slices.Values(ids)))
+	}
+	return nil
+}
+
+// token finds the token that left last among those with a module and serial number.
+func (f Former) token(module, serial string) (FormerToken, bool) {
+	for _, t := range slices.Backward(f.Tokens) {
+		if serial != "" && t.Serial == serial && t.Module == module {
+			return t, true
+		}
+	}
+	return FormerToken{}, false
+}
+
+// labels returns the labels of some slots, each once.
+func labels(slots []Slot) (list []string) {
+	for _, slot := range slots {
+		list = append(list, slot.Label)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(list)))
+}
+
+// mayBring refuses an act that takes keys out of a slot in which its actor may not work, or brings guards along that refuse the act.
+func (s *State) mayBring(c *BeginAct, m Meta) error {
+	origins := s.withIDs(c.origins(s))
+	for _, origin := range origins {
+		if !s.current(origin) || origin.Label == c.Slot {
+			continue
+		}
+		if Authorize(s, m.Actor, m.Node, c.Permission, origin.Label) != nil || origin.Refuses(m.Actor) != nil {
+			return refuse("origin-of-others", m.Actor.Name, origin.Label)
+		}
+	}
+	slot, there := s.Slots[c.Slot]
+	if c.Act == slotCreate || !there || len(origins) == 0 {
+		return nil
+	}
+	after := *s
+	after.Slots = with(s.Slots, c.Slot, s.inheriting(slot, origins))
+	if after.Slots[c.Slot].Refuses(m.Actor) != nil || after.CheckUses(c, m.Actor) != nil {
+		return refuse("origin-guards", someNames(labels(origins)), c.Slot)
+	}
+	return nil
+}
+
+// inheriting returns a slot with the uses and accounts of the first origin that has some, if it has neither those nor keys of its own.
+func (s *State) inheriting(slot Slot, origins []Slot) Slot {
+	at := slices.IndexFunc(origins, func(o Slot) bool { return o.Partition.Version > 0 })
+	if at < 0 || slot.Partition.Version > 0 || len(slot.Former.Keys) > 0 {
+		return slot
+	}
+	for _, inv := range s.Keys[slot.Label] {
+		if len(inv.Keys) > 0 {
+			return slot
+		}
+	}
+	slot.Partition = origins[at].Partition
+	slot.Partition.Name = ""
+	return slot
+}
+
+// newSlot returns the slot that a first token creates: the removed one that it comes from, or one with the sync policy of its origin.
+func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
+	slot := Slot{Label: label, Created: m.Time}
+	for _, origin := range slices.Backward(origins) {
+		if origin.Label != label {
+			slot.Sync = origin.Sync
+			continue
+		}
+		s.Removed = orNil(without(s.Removed, origin.ID()))
+		for _, other := range s.Slots {
+			if name := origin.Partition.Name; other.Label == name || other.Partition.Name == name {
+				origin.Partition.Name = ""
+			}
+		}
+		return origin
+	}
+	return slot
+}
+
+// welcome gives a token that is new to a slot what is remembered of it. created is the act that has brought it there, if that still runs.
+func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
+	*slot = s.inheriting(*slot, origins)
+	for _, origin := range origins {
+		if t, known := origin.Former.token(seat.Module, seat.Serial); known {
+			seat.Level = t.Level
+			return
+		}
+	}
+	slot.Former.Tokens = slices.Clone(slot.Former.Tokens)
+	for i, t := range slot.Former.Tokens {
+		if t.Node == seat.Node && t.Serial == seat.Serial && t.Module == seat.Module { // the same device, with other keys and another code
+			seat.Level, slot.Former.Tokens[i].Serial = t.Level, ""
+		}
+	}
+	if created.Reclaims { // it left before the cluster remembered tokens, or was forgotten
+		slot.Former.Tokens = append(slot.Former.Tokens, FormerToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: Generated, Time: created.Started})
+		seat.From = ListOf(append(seat.From.Items(), slot.ID())...)
+	}
+}
+
+// arriving returns what is wider for keys in a slot than in one of their origins. They come on or to the token seat. key is set if it
+// is a single one.
+func (s *State) arriving(origin, slot Slot, seat Seat, key *keyFacts) []access.Change {
+	g := s.grounds()
+	g.removed = !s.current(origin) && origin.ID() != slot.ID()
+	changes := access.Widened(g.all(origin, key), s.grounds().all(slot, key))
+	if _, known := origin.Former.token(seat.Module, seat.Serial); !known && origin.ID() != slot.ID() {
+		if high := origin.highestLevel(); lowers(high, seat.Level) {
+			changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(origin.Label, Seat{}, high))})
+		}
+	}
+	for i := range changes {
+		changes[i].From = origin.Label
+	}
+	return changes
+}
+
+func levelLimit(label string, seat Seat, level int) access.Grant {
+	return access.Grant{Way: access.Level, Name: strconv.Itoa(level), Slot: label, Node: seat.Node, Token: seat.Serial}
+}
+
+// highestLevel is the highest security level of the tokens that a slot has or had.
+func (s Slot) highestLevel() (high int) {
+	for _, seat := range s.Seats {
+		high = max(high, seat.Level)
+	}
+	for _, t := range s.Former.Tokens {
+		high = max(high, t.Level)
+	}
+	for _, v := range s.Vacant {
+		high = max(high, v.Level)
+	}
+	return high
+}
+
+// originUse is the purpose that a key had in a slot before its token left, or in the origins of the slot's tokens.
+func (s *State) originUse(label, fp string) string {
+	slot := s.Slots[label]
+	use, seen := slot.Former.Keys[fp].Use, map[List[string]]bool{{}: true}
+	for _, seat := range slot.Seats {
+		if !seen[seat.From] {
+			for _, origin := range s.withIDs(seat.From.Items()) {
+				use = stricterUse(use, s.useIn(origin, fp))
+			}
+			seen[seat.From] = true
+		}
+	}
+	return use
+}
+
+// useIn is the purpose of a key in a current or removed slot, as Held.Use has it.
+func (s *State) useIn(slot Slot, fp string) string {
+	use := slot.Former.Keys[fp].Use
+	if s.current(slot) {
+		use = stricterUse(use, s.lostBy(slot)[fp].Use)
+		for _, inv := range s.Keys[slot.Label] {
+			use = stricterUse(stricterUse(use, inv.Keys[fp].Use), inv.Gone[fp].Key.Use)
+		}
+	}
+	return use
+}
+
+// checkOrigins checks the shape of some IDs of slots.
+func checkOrigins(ids List[string]) error {
+	for _, id := range ids.Items() {
+		if err := checkLine("ID of a slot", id, maxText); err != nil {
+			return err
+		}
+	}
+	return checkRange("number of slots that keys come from", len(ids.Items()), 0, maxSlots+maxRemoved)
+}

@@ -1,0 +1,227 @@
+package cluster
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// A command that widens access answers to the policies on what it widens, whichever command it is. It is applied to a copy of the
+// State, and who has access there is compared with who has it now. An act on an HSM is compared by its result (intended.go).
+
+// A guard says who decides about one way to reach keys.
+type guard struct {
+	acts    []string // whose policies hold
+	officer bool     // only security officers may widen it, so anybody else needs the approval of one
+}
+
+var (
+	travelActs = []string{slotSync, syncRelease, syncBuild}
+	wrapActs   = []string{syncRelease, syncBuild}                    // keys are wrapped for somebody
+	signActs   = []string{certificateIssue, signingAdd, slotSetMode} // a client signs as if it had the code
+)
+
+var guards = map[access.Way]guard{
+	access.Role:     {[]string{accountPut}, true},
+	access.Officer:  {[]string{accountPut}, true},
+	access.Accounts: {[]string{slotPartition}, true},
+	access.Use:      {[]string{slotPartition}, true},
+	access.Level:    {[]string{seatLevel}, true},
+
+	access.Code:       {[]string{slotSetMode}, true},
+	access.Unattended: {[]string{slotSetMode}, true},
+	access.Custodians: {[]string{custodyPut}, true},
+	access.App:        {[]string{slotSetMode, appPut}, true},
+	access.AppManual:  {[]string{slotSetMode, appPut}, true},
+
+	access.Node:   {[]string{slotCreate}, false},
+	access.Copy:   {travelActs, false},
+	access.Travel: {travelActs, false},
+
+	access.Client:  {signActs, false},
+	access.Purpose: {signActs, false},
+
+	access.RecoveryCode: {append([]string{slotSetMode}, wrapActs...), true},
+	access.BackupKey:    {wrapActs, true},
+	access.Cards:        {wrapActs, true},
+	access.Escrow:       {wrapActs, false},
+}
+
+// actsOf returns the acts that a change amounts to. The first is the one that a security officer decides.
+func actsOf(c access.Change) []string {
+	acts := slices.Clip(guards[c.Way].acts)
+	switch {
+	case c.Eased(): // policies guard themselves
+		return nil
+	case c.Way == access.Custodians && (c.Was == nil || c.Was.Terms != c.Terms): // another code, not only other holders
+		return []string{slotSetMode, slotChangeCode}
+	case c.Way == access.Node && c.Was != nil, c.NewToken && c.Way != access.Node:
+		return append(acts, seatAdmit)
+	case c.Way == access.Code || c.Way == access.Unattended:
+		return append(acts, slotChangeCode)
+	}
+	return acts
+}
+
+// accessRules returns the acts that a command amounts to by widening access, and the approvals of security officers that it needs
+// whatever the policies are.
+func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Policy) {
+	decides := Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil
+	if decides && len(s.Policies) == 0 {
+		return nil, nil
+	}
+	for _, c := range s.widening(cmd, m) {
+		amounts := actsOf(c)
+		for _, act := range amounts {
+			if !slices.Contains(acts, act) {
+				acts = append(acts, act)
+			}
+		}
+		waits := actName(cmd) == slotCreate && c.From == "" // the token is created, and gets no keys until an officer lets it take part
+		if decides || waits || len(amounts) == 0 || !guards[c.Way].officer {
+			continue
+		}
+		if p := (Policy{Act: amounts[0], Needs: 1, Role: SecurityOfficer}); !slices.Contains(officers, p) {
+			officers = append(officers, p)
+		}
+	}
+	return acts, officers
+}
+
+// widening returns what a command would widen. One that would be refused widens nothing.
+func (s *State) widening(cmd Command, m Meta) []access.Change {
+	after := *s
+	after.Audit, after.Checkpoints = nil, nil // their arrays belong to the States that are real
+	switch c := cmd.(type) {
+	case *BeginAct:
+		return c.intended(&after, m)
+	case *AdmitSeat:
+		slot, seat, err := s.seat(c.Slot, c.Node)
+		if err != nil {
+			return nil
+		}
+		return s.joining(slot, seat)
+	case *PutSeat: // it tells what an act has done, and the token waits if that was not approved
+		return nil
+	case *RequestApproval, *Approve: // what they are about is compared
+		return nil
+	}
+	if cmd.apply(&after, m) != nil {
+		return nil
+	}
+	return compare(s, &after)
+}
+
+// compare returns what is wider in one State than in another, slot by slot.
+func compare(before, after *State) (changes []access.Change) {
+	was, is := before.grounds(), after.grounds()
+	sameTrust := reflect.DeepEqual(was.trust, is.trust) // quick, since States share the maps that did not change
+	was.trust = is.trust
+	sameHolders := reflect.DeepEqual(was, is)
+	was.trust = before.Trust
+	for _, label := range after.guardedLabels() {
+		old, slot := before.Slots[label], after.Slots[label]
+		if old.Label != slot.Label { // the slot ends
+			continue
+		}
+		old.Label, slot.Label = label, label
+		same := reflect.DeepEqual(old, slot)
+		if !same || !sameHolders {
+			changes = append(changes, access.Widened(was.holders(old, nil), is.holders(slot, nil))...)
+		}
+		if !same || !sameTrust {
+			changes = append(changes, access.Widened(was.places(old), is.places(slot))...)
+		}
+	}
+	return changes
+}
+
+// guardedLabels returns the labels of all slots, and of those that may still come: the ones that applications name, and "" for any other.
+func (s *State) guardedLabels() []string {
+	list := append(sorted(s.Slots), "")
+	for _, a := range s.Apps {
+		list = append(list, a.Slots...)
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// joining returns what is widened when a token takes part in a slot: for the keys of the slot, and for those that it brings.
+func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
+	g, after := s.grounds(), slot
+	seat.Waits = false
+	after.Seats = with(slot.Seats, seat.Node, seat)
+	for _, origin := range s.withIDs(seat.From.Items()) {
+		if origin.ID() != slot.ID() {
+			changes = append(changes, s.arriving(origin, after, seat, nil)...)
+		}
+	}
+	if slices.Contains(seat.From.Items(), slot.ID()) {
+		changes = append(changes, s.arriving(slot, after, seat, nil)...)
+	}
+	if before, guarded := s.guardedPlaces(slot); guarded {
+		changes = append(changes, access.Widened(before, g.places(after))...)
+	}
+	return changes
+}
+
+// guardedPlaces returns the tokens with which a new one is compared. The first token of a slot has none, and after a restore a
+// vacancy takes their place.
+func (s *State) guardedPlaces(slot Slot) (places []access.Grant, guarded bool) {
+	places = s.grounds().places(slot)
+	former := slot.formerPlaces()
+	if !slices.ContainsFunc(places, func(g access.Grant) bool { return g.Way == access.Node && !g.Waits }) {
+		recent := func(t FormerToken) bool {
+			return !t.Waited && (s.Backup.After == nil || t.Time.After(s.Backup.After.Time))
+		}
+		return append(places, former...), slices.ContainsFunc(slot.Former.Tokens, recent)
+	}
+	if slot.Former.stranded() { // people still guard those keys, but a serial number does not prove that a token is the same
+		for _, g := range former {
+			if g.Token = ""; g.HeldByPeople() {
+				places = append(places, g)
+			}
+		}
+	}
+	return places, true
+}
+
+// AccessChanges returns who would gain access by what a request is about, if it were carried out now.
+func (s *State) AccessChanges(a Approval) (changes []access.Change) {
+	cmd := a.Asks()
+	if cmd == nil {
+		return nil
+	}
+	type about struct {
+		way                     access.Way
+		name, slot, node, token string
+	}
+	seen := map[about]bool{}
+	for _, c := range append(s.widening(cmd, s.asking(a)), s.receiving(cmd)...) {
+		if it := (about{c.Way, c.Name, c.Slot, c.Node, c.Token}); !c.Barred && !seen[it] {
+			seen[it], changes = true, append(changes, c)
+		}
+	}
+	return changes
+}
+
+// receiving returns the grants of the tokens to which a command sends keys of their own slot. That is no widening: they were
+// let in to get keys. But those who approve want to know who has them.
+func (s *State) receiving(cmd Command) (changes []access.Change) {
+	var nodes []string
+	switch c := cmd.(type) {
+	case *BeginAct:
+		nodes = c.Nodes.Items()
+	case *ReleaseKeys:
+		nodes = c.Nodes
+	case *RestoreKeys:
+		nodes = []string{c.Node}
+	}
+	for _, g := range s.grounds().places(s.Slots[slotOf(cmd)]) {
+		if g.Token != "" && slices.Contains(nodes, g.Node) {
+			changes = append(changes, access.Change{Grant: g})
+		}
+	}
+	return changes
+}

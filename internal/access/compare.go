@@ -1,0 +1,82 @@
+package access
+
+import "slices"
+
+// A Change is a grant that is new, or wider than it was.
+type Change struct {
+	Grant
+	Was *Grant `json:"was,omitempty"` // the narrower grant; nil if there was none
+
+	Key  string `json:"key,omitempty"`  // fingerprint; empty if the change is about all keys that are in the slot or come there
+	From string `json:"from,omitempty"` // label of the slot that the keys come from; empty if they stay where they are
+
+	NewToken bool `json:"-"` // the grant is about a token that did not have the keys
+}
+
+// Eased reports whether the only change is that fewer people must approve.
+func (c Change) Eased() bool {
+	if c.Was == nil {
+		return false
+	}
+	g := c.Grant
+	g.Approvals = c.Was.Approvals
+	return c.Was.covers(g)
+}
+
+// holder identifies whom a grant is for. It leaves out the slot, so that the grants of two slots can be compared.
+type holder struct {
+	way               Way
+	name, node, token string
+}
+
+func (g Grant) holder() holder {
+	if g.Way == Node { // root does not care which token it is
+		return holder{way: Node, node: g.Node}
+	}
+	return holder{g.Way, g.Name, g.Node, g.Token}
+}
+
+// covers reports whether g allows everything that another grant of the same holder does.
+func (g Grant) covers(other Grant) bool {
+	return !g.Waits && g.Terms == other.Terms && g.Together <= other.Together && g.Approvals <= other.Approvals && includes(g.Members, other.Members)
+}
+
+// includes reports whether all members of part are in whole. Both are sorted.
+func includes(whole, part []string) bool {
+	if slices.Equal(whole, part) || slices.Contains(whole, All) {
+		return true
+	}
+	return !slices.ContainsFunc(part, func(name string) bool {
+		_, found := slices.BinarySearch(whole, name)
+		return !found
+	})
+}
+
+// Widened returns the grants of after that those of before do not cover, in their order. Members must be sorted.
+//
+// A token that waits or was removed gets no keys, so its grants widen nothing. Where every token opens unattended, one more of that
+// kind adds only its node.
+func Widened(before, after []Grant) []Change {
+	had, tokens := make(map[holder][]int, len(before)), map[holder]bool{}
+	unattended, guarded := false, false
+	for i, g := range before {
+		had[g.holder()] = append(had[g.holder()], i)
+		if !g.Waits {
+			unattended, guarded = unattended || g.Way == Unattended, guarded || g.HeldByPeople()
+			tokens[holder{node: g.Node, token: g.Token}] = true
+		}
+	}
+	var changes []Change
+	for _, g := range after {
+		earlier := had[g.holder()]
+		if g.Waits || g.Removed || g.Way == Unattended && unattended && !guarded || slices.ContainsFunc(earlier, func(i int) bool { return before[i].covers(g) }) {
+			continue
+		}
+		c := Change{Grant: g, NewToken: g.Token != "" && !tokens[holder{node: g.Node, token: g.Token}]}
+		if len(earlier) > 0 {
+			c.Was = &before[earlier[0]]
+		}
+		changes = append(changes, c)
+	}
+	return changes
+}

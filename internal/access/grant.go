@@ -1,0 +1,71 @@
+// Package access describes who can use or obtain keys, and compares two such descriptions.
+//
+// It knows nothing of the cluster. Package cluster derives the grants from its state, and decides which approvals a change needs.
+package access
+
+import "time"
+
+// A Way is how somebody reaches keys, or a limit that applies to everybody. The names are in the API.
+type Way string
+
+// Ways to reach keys.
+const (
+	Role       Way = "role"       // the account Name works with the keys through Keyferry
+	Officer    Way = "officer"    // the account Name decides about roles, codes and nodes, so it can give itself access
+	Node       Way = "node"       // root on Node uses the keys of Token while it is open
+	Unattended Way = "unattended" // Node keeps the code of Token, so root there can open it at any time
+	Code       Way = "code"       // people know the code of Token
+	Custodians Way = "custodians" // Together of Members rebuild the codes of generation Name. With a Token: who they are is not known
+	Copy       Way = "copy"       // keys go automatically from the nodes in Members to Node
+
+	App          Way = "application"        // the application Name gets the codes that the nodes in Members keep
+	AppManual    Way = "application-manual" // it also gets the codes that people enter there
+	Client       Way = "signing-client"     // the signing client Name has digests signed
+	RecoveryCode Way = "recovery-code"      // the code with the check value Name opens backups, with the codes that nodes keep
+	BackupKey    Way = "backup-key"         // the recovery code also opens the keys in backups
+	Cards        Way = "cards"              // Together of the card holders in Members open the keys in backups, with the recovery code
+	Escrow       Way = "escrow"             // the key is in escrow for the master escrow key Name; Approvals of Members recover it
+)
+
+// Limits on what those who have access may do. A wider limit is a change like a new grant.
+const (
+	Accounts Way = "accounts" // only the accounts in Members work with the keys
+	Use      Way = "use"      // the slot allows the use Name
+	Travel   Way = "travel"   // keys of the family Name are synchronized automatically between the nodes in Members
+	Purpose  Way = "purpose"  // a certificate can give the key the purpose Name
+	Level    Way = "level"    // the keys are on a token of the security level Name; "0" is a token without one
+)
+
+// IsLimit reports whether w describes a limit, and not somebody who has access.
+func (w Way) IsLimit() bool {
+	return w == Accounts || w == Use || w == Travel || w == Purpose || w == Level
+}
+
+// All is the only member of a grant that is for all nodes or accounts, including later ones.
+const All = "*"
+
+// A Grant is one way in which keys can be used or obtained.
+type Grant struct {
+	Way     Way      `json:"way"`
+	Name    string   `json:"name,omitempty"`
+	Slot    string   `json:"slot,omitempty"`
+	Node    string   `json:"node,omitempty"`
+	Token   string   `json:"token,omitempty"` // serial number
+	Members []string `json:"members,omitempty"`
+
+	Together  int       `json:"together,omitempty"`  // members who must act together; 0: one is enough
+	Approvals int       `json:"approvals,omitempty"` // other people who must approve, on the route that needs fewest
+	Until     time.Time `json:"until,omitzero"`
+
+	// Terms is everything else that decides who is behind the grant: a credential, the owner of a file. It is only compared.
+	Terms string `json:"-"`
+
+	Barred    bool `json:"-"`                    // the account has the role, but the slot does not admit it
+	Waits     bool `json:"waits,omitempty"`      // the token does not take part yet: it has only its own keys
+	Lacks     bool `json:"lacks_key,omitempty"`  // the token takes part, but does not have this key
+	Removed   bool `json:"removed,omitempty"`    // the token or slot was removed; the keys may still be on the token
+	ViaEscrow bool `json:"via_escrow,omitempty"` // the token has the master escrow key that opens this key
+}
+
+// HeldByPeople reports whether the grant says that people have the code of a token.
+func (g Grant) HeldByPeople() bool { return g.Way == Code || g.Way == Custodians }
