@@ -254,6 +254,9 @@ func (r *Recovery) Force(actor cluster.Actor, sentence string, behind bool) (clu
 	if err := r.h.Cluster.Force(&cluster.ForceRule{Generation: cluster.NewID(), Agreed: r.votes(v.Sentence)}, actor); err != nil {
 		return none, err
 	}
+	r.mu.Lock()
+	r.agreed = nil // used once: new nodes may get the same names within the hour
+	r.mu.Unlock()
 	r.around.Reconnect() // nodes that were left behind are disconnected
 	forced := r.h.State().Forced
 	return forced[len(forced)-1], nil
