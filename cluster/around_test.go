@@ -119,6 +119,7 @@ var free = map[string]string{
 	"keys.keep": "nothing is deleted, and what comes back answers to keys.restore", "key.accept": "it ends a warning", "key.report-again": "it brings a warning back",
 	"package.record": "the package was made, which is an act; none is recorded for a token that waits", "package.receipt": "what has arrived stays", "receipt.bring": "likewise",
 	"backup.card": "a card opens nothing before it is chosen", "backup.card-gone": "only one that opens nothing",
+	"backup.ask-cards": "what they open waits for backup.restore", "backup.read-card": "likewise",
 	"signing.revoke": "it takes something away",
 	"backup.plan":    "it says when, not what", "backup.create": "a backup says nothing without the recovery code", "backup.test": "it writes a line of text", "backup.drill": "nothing is restored", "backup.open": "what it opens waits for backup.restore",
 	escrowMaster: "each act that wraps a key for it names it", "escrow.activate": "likewise", "escrow.default": "likewise", "escrow.create": "likewise", "escrow.master-gone": "no key needs it", escrowPut: "the key was wrapped, which is an act; no copy is replaced that a policy guards",

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/ecdh"
 	"crypto/rand"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -33,15 +34,9 @@ func cardAnswers(t *testing.T, request string, key *ecdh.PrivateKey) []byte {
 	return []byte(text)
 }
 
-// TestRestoreForgetsCards: the HSM's module is killed while a restore waits for the second card, and then the node stops. Each time
-// the first card has to be read again, and nothing has changed on the tokens and in the cluster.
-func TestRestoreForgetsCards(t *testing.T) {
-	t.Parallel()
-	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "demo", cluster.Generated)
-	newKey(t, m, "demo", ecKey("ca-2026"))
-	code := recoveryCode(t, m)
-	var keys []*ecdh.PrivateKey
+// requireCards has the cards of Anna and Bob protect the keys in backups.
+func requireCards(t *testing.T, m *Member) (keys []*ecdh.PrivateKey) {
+	t.Helper()
 	for _, holder := range []string{"Anna", "Bob"} {
 		k, err := ecdh.P256().GenerateKey(rand.Reader)
 		if err != nil {
@@ -59,6 +54,18 @@ func TestRestoreForgetsCards(t *testing.T) {
 	if err := m.Backups.Protect(t.Context(), console, 2, []string{"Anna", "Bob"}); err != nil {
 		t.Fatal(err)
 	}
+	return keys
+}
+
+// TestRestoreForgetsCards: the HSM's module is killed while a restore waits for the second card, and then the node stops. Each time
+// the first card has to be read again, and nothing has changed on the tokens and in the cluster.
+func TestRestoreForgetsCards(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	newSlot(t, []*Member{m}, "demo", cluster.Generated)
+	newKey(t, m, "demo", ecKey("ca-2026"))
+	code := recoveryCode(t, m)
+	keys := requireCards(t, m)
 	file := downloaded(t, m)
 	objects := func() (n [2]int) {
 		t.Helper()
@@ -120,4 +127,62 @@ func TestRestoreForgetsCards(t *testing.T) {
 	if r, err := give(opened(), keys[1]); err != nil || r.Cards.Missing != 0 {
 		t.Errorf("both cards: %+v, %v", r.Cards, err)
 	}
+}
+
+// TestCardsAreRecorded: holders find the number of a request in the audit log, which also says whose cards have answered. A last
+// answer that could not be used is asked for again.
+func TestCardsAreRecorded(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	newSlot(t, []*Member{m}, "demo", cluster.Manual)
+	newKey(t, m, "demo", ecKey("ca-2026"))
+	code := recoveryCode(t, m)
+	keys := requireCards(t, m)
+	file := downloaded(t, m)
+	recorded := func(act string, says ...string) {
+		t.Helper()
+		if !slices.ContainsFunc(m.State().Audit, func(e cluster.Entry) bool {
+			return e.Act == act && !slices.ContainsFunc(says, func(s string) bool { return !strings.Contains(e.Detail, s) })
+		}) {
+			t.Errorf("no entry %s says %q", act, says)
+		}
+	}
+
+	_, drill, err := m.Restores.Drill(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+	if err != nil {
+		t.Fatal(err)
+	}
+	recorded("backup.ask-cards", drill.Cards.Number, "drill")
+	if _, err := m.Restores.GiveDrillCard(t.Context(), console, drill.ID, cardAnswers(t, drill.Cards.Text, keys[0])); err != nil {
+		t.Fatal(err)
+	}
+	recorded("backup.read-card", drill.Cards.Number, "Anna")
+
+	r, err := m.Restores.Open(t.Context(), console, bytes.NewReader(file), int64(len(file)), []byte(code))
+	if err != nil {
+		t.Fatal(err)
+	}
+	recorded("backup.ask-cards", r.Cards.Number, "restore")
+	give := func(key *ecdh.PrivateKey) (restore.Opened, error) {
+		return m.Restores.GiveCard(t.Context(), console, r.ID, cardAnswers(t, r.Cards.Text, key))
+	}
+	if _, err := give(keys[0]); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.Slots.Deactivate(t.Context(), console, "demo"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := give(keys[1]); err == nil {
+		t.Fatal("the keys were handed to a closed slot")
+	}
+	if jobs, err := m.Restores.Restore(t.Context(), console, restore.Choice{ID: r.ID, Keys: []string{"ca-2026"}}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "Bob") {
+		t.Fatalf("a restore of keys that were not opened: %d jobs, %v", len(jobs), err)
+	}
+	if err := m.Slots.Activate(t.Context(), console, "demo", []byte(manualCode)); err != nil {
+		t.Fatal(err)
+	}
+	if now, err := give(keys[1]); err != nil || now.Cards.Missing != 0 {
+		t.Fatalf("the same answer again: %+v, %v", now.Cards, err)
+	}
+	recorded("backup.read-card", r.Cards.Number, "Bob")
 }

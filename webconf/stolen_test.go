@@ -20,6 +20,7 @@ func stolenPages(v *situation.Situation, text string) (list []page) {
 	keys := []coverage.TheftKey{
 		{Slot: text, Mode: cluster.Generated, Key: cluster.Held{Label: text, Type: "EC P-256", Certificates: 1}, Others: []string{"node1", text}, Apps: []string{text}, Name: "a"},
 		{Slot: "b", Mode: cluster.Shared, Key: cluster.Held{ID: "0102", Type: "RSA 2048"}, Name: "b", Dealt: v.Now, By: "account/" + text},
+		{Slot: "b", Mode: cluster.Manual, Key: cluster.Held{Label: "root-2026", Type: "EC P-384"}, Name: "c", Escrow: true},
 	}
 	full := coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Keys: 2}, Protector: cluster.ByTPM, Held: keys, Packages: 2, Invites: 1, Open: 1}
 	for _, t := range []coverage.Theft{full, {Losses: coverage.Losses{Node: "node2", Member: true}, Protector: cluster.ByPassphrase}} {

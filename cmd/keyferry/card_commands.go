@@ -253,7 +253,11 @@ func (a *app) explain(r card.Asked) {
 			printable(r.Cluster), printable(r.Backup.Node), r.Backup.Created.Format("2006-01-02 15:04 UTC"), ago(r.Backup.Created), purpose)
 		fmt.Fprintf(a.err, "Answer only if you know who %s, and why: everybody who has enough answers gets the keys.\n", who)
 	}
-	fmt.Fprintf(a.err, "Requested by %s. Request number: %s. Compare it with the one that is shown there.\n", printable(r.By), r.Number())
+	where := "Compare it with the one that is shown there."
+	if r.Do == card.Open { // anyone with a backup can write such a request, for a key of their own
+		where = "Look it up in the audit log of the cluster: if it is not there, the request may not be from a node."
+	}
+	fmt.Fprintf(a.err, "Requested by %s. Request number: %s. %s\n", printable(r.By), r.Number(), where)
 }
 
 // answerWith lets a card in a reader answer. Where several are inserted, it is the first that is asked for and not in read.

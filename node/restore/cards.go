@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -56,9 +57,13 @@ type cardRound struct {
 	levels   map[string]int // see backedUp
 	packages []*syncpkg.Package
 	end      *time.Timer
+
+	read   acts.Act // how each answer is authorized and recorded
+	unused []byte   // public key of the last card, if the keys could not be opened with its answer: it is asked for again
 }
 
-// askCards begins to open the backup key of a backup.
+// askCards begins to open the backup key of a backup. The audit log gets the number of the request before anybody sees it, so
+// holders need not take the requester's word that it is from a node.
 func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backedUp, code *backup.Code, until time.Time, packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	admin, err := rs.around.Admin()
 	if err != nil {
@@ -80,7 +85,18 @@ func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backedU
 	if err != nil {
 		return nil, err
 	}
-	r := &cardRound{round: round, lock: b.lock, names: names, levels: b.levels, packages: packages}
+	permission, object, purpose := cluster.MayDrill, "backup/"+m.ID, "for a drill"
+	if !drill { // Open has recorded each slot, and Restore asks for each again
+		permission, object, purpose = cluster.MaySynchronize, "slot/"+packages[0].Head.Header.Slot, "to restore keys"
+	}
+	detail := fmt.Sprintf("request number %s, %s; backup %s", round.Number(), purpose, m.ID)
+	ask := acts.Act{Actor: actor, Permission: permission, Name: "backup.ask-cards", Object: object, Detail: detail}
+	if err := rs.h.Acts.DoLocally(ctx, ask, func() error { return nil }); err != nil {
+		round.Close()
+		return nil, err
+	}
+	r := &cardRound{round: round, lock: b.lock, names: names, levels: b.levels, packages: packages,
+		read: acts.Act{Actor: actor, Permission: permission, Name: "backup.read-card", Object: object, Detail: detail}}
 	r.end = time.AfterFunc(time.Until(until), r.close)
 	return r, nil
 }
@@ -127,9 +143,10 @@ func (r *cardRound) view() *Cards {
 	if r.round == nil {
 		return v
 	}
-	v.Missing, v.Text, v.Number = r.round.Missing(), r.round.Text(), r.round.Number()
+	v.Missing, v.Text, v.Number = max(1, r.round.Missing()), r.round.Text(), r.round.Number()
+	again, failed := r.round.Wants(r.unused)
 	for i, s := range r.lock.Shares {
-		v.Cards = append(v.Cards, Card{r.names[i], cluster.CardCheck(s.Holders[0].Point), r.round.Given(i)})
+		v.Cards = append(v.Cards, Card{r.names[i], cluster.CardCheck(s.Holders[0].Point), r.round.Given(i) && (!failed || i != again)})
 	}
 	return v
 }
@@ -140,14 +157,7 @@ func (rs *Restores) GiveCard(ctx context.Context, actor cluster.Actor, id string
 	if err != nil {
 		return Opened{}, err
 	}
-	if err := open.cards.waiting(func(r *cardRound) error {
-		opening, err := r.round.Take(ctx, answer)
-		if err != nil {
-			return acts.Refusing(err)
-		}
-		if opening == nil {
-			return nil
-		}
+	if err := rs.takeCard(ctx, open.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
 		parts, err := rs.forSlots(ctx, opening, r.lock, r.packages)
 		if err != nil {
 			return err
@@ -165,8 +175,8 @@ func (rs *Restores) GiveCard(ctx context.Context, actor cluster.Actor, id string
 	return rs.Opened(actor, id)
 }
 
-// waiting runs f while cards are missing.
-func (r *cardRound) waiting(f func(*cardRound) error) error {
+// takeCard takes the answer of a card as a recorded act. With the last card that is needed, opened gets the backup key and ends the round.
+func (rs *Restores) takeCard(ctx context.Context, r *cardRound, text []byte, opened func(*cardRound, *hsm.Opening) error) error {
 	if r == nil {
 		return acts.Refuse("this backup needs no smart cards")
 	}
@@ -175,5 +185,26 @@ func (r *cardRound) waiting(f func(*cardRound) error) error {
 	if r.round == nil {
 		return acts.Refuse("enough smart cards have been read already")
 	}
-	return f(r)
+	answer, err := card.ParseAnswer(text)
+	if err != nil {
+		return acts.Refusing(err)
+	}
+	act, which := r.read, "card "+cluster.CardCheck(answer.Point)
+	if share, wanted := r.round.Wants(answer.Point); wanted && r.names[share] != "" {
+		which += " of " + r.names[share]
+	}
+	act.Detail = which + "; " + act.Detail
+	return rs.h.Acts.DoLocally(ctx, act, func() error {
+		opening, err := r.round.Take(ctx, text)
+		if opening != nil {
+			r.unused = answer.Point
+		}
+		if err != nil {
+			return acts.Refusing(err)
+		}
+		if opening == nil {
+			return nil
+		}
+		return opened(r, opening)
+	})
 }

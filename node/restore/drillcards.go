@@ -86,15 +86,9 @@ func (rs *Restores) GiveDrillCard(ctx context.Context, actor cluster.Actor, id s
 		return Opened{}, err
 	}
 	v := d.view
-	if err := d.cards.waiting(func(r *cardRound) error {
-		opening, err := r.round.Take(ctx, answer)
-		if err != nil {
-			return acts.Refusing(err)
-		}
-		if opening != nil { // the job closes it
-			v.Drill = rs.begin(d.preparedDrill, func(context.Context) (*hsm.Opening, error) { return opening, nil }, r.round.Close).ID
-			r.round = nil
-		}
+	if err := rs.takeCard(ctx, d.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
+		v.Drill = rs.begin(d.preparedDrill, func(context.Context) (*hsm.Opening, error) { return opening, nil }, r.round.Close).ID
+		r.round = nil // the job closes it
 		return nil
 	}); err != nil {
 		return Opened{}, err

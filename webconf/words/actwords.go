@@ -128,6 +128,8 @@ var actWords = map[string]string{
 	"keys.restore":      "Removed keys restored",
 	"backup.restore":    "Keys restored from a backup",
 	"backup.open":       "Keys in a backup opened",
+	"backup.ask-cards":  "Smart cards asked to open a backup",
+	"backup.read-card":  "Answer of a smart card read",
 	"backup.drill":      "Drill: keys of a backup verified",
 	"backup.drilled":    "Result of a drill recorded",
 	"key.deleted":       "Key deleted by another program",
