@@ -96,7 +96,7 @@ func TestRequestsEndWithTheNodesTheyName(t *testing.T) {
 		&RemoveSeat{Slot: "payments", Node: "node2"},
 		&RemoveNode{Node: "node2"},
 	} {
-		asked := play(t, s, step{"node1", anna, &SetPolicy{Act: policyAct(cmd), Needs: 1, Role: Auditor}}, asks("a", "node1", anna, cmd))
+		asked := play(t, s, step{"node1", anna, &SetPolicy{Act: actName(cmd), Needs: 1, Role: Auditor}}, asks("a", "node1", anna, cmd))
 		for name, steps := range departures() {
 			if a := unruled(t, asked, steps...).Approvals["a"]; a.State != ApprovalWithdrawn {
 				t.Errorf("%s, and the request for %s is %s", name, actName(cmd), a.State)
