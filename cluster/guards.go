@@ -52,7 +52,7 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	if others := without(slot.Seats, seat.Node); len(others) > 0 && slot.Partition.restricted() && (m.Actor.Kind == ByNode || slot.Refuses(m.Actor) != nil) {
 		return true
 	}
-	if slot.awaitsCustodians(seat) {
+	if slot.awaitsCustodians(seat) || s.wasStolen(slot, seat) {
 		return true
 	}
 	created, _ := s.creation(slot.Label, m.Node)

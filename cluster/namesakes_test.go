@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
 	"testing"
 )
@@ -159,5 +160,46 @@ func TestTheftOfAMasterKey(t *testing.T) {
 	}
 	if listed(s, "node3") || listed(speaking(s, 3), "node2") {
 		t.Error("the key is listed for a node without the master escrow key, or among older programs")
+	}
+}
+
+// Somebody else has had the token of a stolen node. It does not get its level, and the keys that go with it, by coming back.
+func TestStolenTokenWaits(t *testing.T) {
+	s := play(t, threeNodes(t), person("carl", RoleGrant{Role: CryptoOfficer}), step{"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: Automatic}}},
+		step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}}, step{"node1", anna, &SetLevel{Slot: "payments", Node: "node2", Serial: "200", Level: 3}})
+	back := step{"node2", as("carl"), &PutSeat{Slot: "payments", Seat: testSeat("200")}}
+	takesPart := func(s *State, how string) bool {
+		return play(t, s, slices.Concat(departures()[how], namesake(), []step{back})...).Slots["payments"].Takes("node2")
+	}
+	if takesPart(s, "stolen") {
+		t.Error("the token of a stolen node takes part")
+	}
+	shared := play(t, s, step{"node3", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}}) // all nodes reach one HSM
+	if !takesPart(s, "removed") || !takesPart(shared, "stolen") || !takesPart(speaking(s, 3), "stolen") {
+		t.Error("it waits although its node was only removed, another node uses it, or a member runs an older program")
+	}
+	s = play(t, s, slices.Concat(departures()["stolen"], namesake(), []step{back, {"node1", anna, &AdmitSeat{Slot: "payments", Node: "node2", Serial: "200"}}, back})...)
+	if !s.Slots["payments"].Takes("node2") {
+		t.Error("a security officer has admitted it, and it waits")
+	}
+}
+
+// Nobody can approve without a majority. So continuing alone widens nothing, and only the policy on removing nodes holds it up.
+func TestForceUnderPolicies(t *testing.T) {
+	s := *play(t, new(State), history()...)
+	s.Policies = nil
+	for _, p := range policyActs {
+		if p.Act != "node.remove" {
+			s.Policies = with(s.Policies, p.Act, Policy{Act: p.Act, Needs: 1, Role: Auditor})
+		}
+	}
+	for name := range s.Nodes {
+		force := step{name, anna, &ForceRule{Generation: "generation-3"}}
+		if next := play(t, &s, force); len(next.Nodes) != 1 || !maps.Equal(next.Policies, s.Policies) {
+			t.Errorf("%s continues with the nodes %v and the policies %v", name, sorted(next.Nodes), sorted(next.Policies))
+		}
+		if _, err := try(t, &s, step{name, as("vera"), force.cmd}); !isCode(err, Denied) {
+			t.Errorf("an auditor forces %s: %v", name, err)
+		}
 	}
 }

@@ -68,6 +68,25 @@ func (s *State) barred(n Node) error {
 	return nil
 }
 
+// wasStolen reports whether a token that is new to a slot has the serial number of one that a stolen node had. A token that other nodes
+// still use does not count, and neither does one for which a security officer has set custodians.
+func (s *State) wasStolen(slot Slot, seat Seat) bool {
+	if s.Protocol() < protocolNamesakes || slot.shares(seat) {
+		return false
+	}
+	for node, other := range slot.Seats {
+		if node != seat.Node && other.Serial == seat.Serial && !other.Waits {
+			return false
+		}
+	}
+	for _, r := range s.Stolen {
+		if slices.Contains(r.Serials, seat.Serial) {
+			return true
+		}
+	}
+	return false
+}
+
 // stolen remembers a node before it is removed, and takes back what could be used in its name.
 func (s *State) stolen(n Node, m Meta) error {
 	if len(s.Stolen) >= maxStolen {
