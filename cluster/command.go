@@ -20,7 +20,7 @@ type Command interface {
 	// validate checks the shape, without any State, before the command is proposed.
 	validate() error
 	// apply makes the change in s, a shallow copy that it may change but whose maps and slices it must
-	// not. After an error, the copy is thrown away.
+	// not. After an error, the copy is thrown away. The command stays as it is: authorization applies it, too.
 	apply(s *State, m Meta) error
 	// describe names the object that the audit trail mentions, with a detail where one helps.
 	describe() (object, detail string)

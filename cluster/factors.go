@@ -191,8 +191,9 @@ func (c *AddPasskey) apply(s *State, m Meta) error {
 	if len(a.Passkeys) >= maxFactors {
 		return refuse("passkeys-full", c.Name, len(a.Passkeys))
 	}
-	c.Passkey.Created = m.Time
-	a.Passkeys = append(slices.Clip(a.Passkeys), c.Passkey)
+	key := c.Passkey
+	key.Created = m.Time
+	a.Passkeys = append(slices.Clip(a.Passkeys), key)
 	s.Accounts = with(s.Accounts, c.Name, a)
 	return nil
 }
@@ -236,11 +237,12 @@ func (c *AddCertificate) apply(s *State, m Meta) error {
 	case !m.Time.Before(c.Certificate.NotAfter):
 		return refuse("certificate-expired", c.Certificate.NotAfter.UTC().Format(time.DateOnly))
 	}
-	c.Certificate.Created, c.Certificate.By = m.Time, ""
+	cert := c.Certificate
+	cert.Created, cert.By = m.Time, ""
 	if s.Protocol() >= protocolGuards {
-		c.Certificate.By = m.Actor.String()
+		cert.By = m.Actor.String()
 	}
-	a.Certificates = append(slices.Clip(a.Certificates), c.Certificate)
+	a.Certificates = append(slices.Clip(a.Certificates), cert)
 	s.Accounts = with(s.Accounts, c.Name, a)
 	return nil
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -376,6 +377,9 @@ func try(t testing.TB, s *State, st step) (*State, error) {
 		t.Fatal(err)
 	}
 	next, err := s.next(index, e)
+	if again, _ := encodeEntry(e.command, e.Meta); !bytes.Equal(again, b) {
+		t.Errorf("applying %s changes the command", st.cmd.Kind())
+	}
 	if err != nil && asError(err).Reason == "" {
 		t.Errorf("%s is refused without a code of refusals: %v", st.cmd.Kind(), err)
 	}

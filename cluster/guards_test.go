@@ -23,7 +23,6 @@ func rootPackage(auto bool) Package {
 // A crypto officer creates a token with a code of his own in a slot that others guard. No key goes there before somebody has
 // decided about it who may decide about codes.
 func TestGuardedSlot(t *testing.T) {
-	carl := as("carl")
 	for name, c := range map[string]struct {
 		there, here string
 		by          Actor
@@ -79,7 +78,6 @@ func TestGuardedSlot(t *testing.T) {
 
 // The one who is in the slot first is not the one who guarded its keys: all are taken off, and the other one begins again.
 func TestGuardsChangePlaces(t *testing.T) {
-	carl := as("carl")
 	seat, back := manualSeat("300"), testSeat("100")
 	s := play(t, guardedSlot(t, Generated), step{"node1", daemon1, &LeaveSlot{Slot: "rootca", Serial: "100"}},
 		step{"node3", carl, &PutSeat{Slot: "rootca", Seat: seat, Sync: Automatic}}, step{"node1", carl, &PutSeat{Slot: "rootca", Seat: back}},
@@ -115,7 +113,6 @@ func TestCustodiansLetIn(t *testing.T) {
 func TestApprovedToken(t *testing.T) {
 	s := guardedSlot(t, Manual)
 	s = play(t, s, person("vera", RoleGrant{Role: Auditor}), person("heidi", RoleGrant{Role: Auditor}))
-	carl := as("carl")
 	create := &BeginAct{ID: "act-7", Act: slotCreate, Object: "slot/rootca", Slot: "rootca", Permission: MayManageSlots, Mode: Manual}
 	for _, act := range []string{slotSetMode, syncRelease, syncBuild, slotSync} {
 		guarded := play(t, s, step{"node1", anna, &SetPolicy{Act: act, Needs: 1, Role: Auditor}})

@@ -97,7 +97,6 @@ func TestRestoreRemembers(t *testing.T) {
 }
 
 func TestTokensFillVacancies(t *testing.T) {
-	carl := as("carl")
 	lost := play(t, manualSlot(t), person("aud", RoleGrant{Role: Auditor}), step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 3}})
 	base := restoreOn(t, lost, "node9", "anna")
 	base = play(t, base, enables(base, "carl"), enables(base, "aud"))
@@ -216,7 +215,7 @@ func TestRecoveryCodeBeforeProtocol4(t *testing.T) {
 	n := s.Nodes["node2"]
 	n.Protocol = 3
 	s.Nodes = with(s.Nodes, "node2", n)
-	if acts := s.effects(testRecoveryCode("two", ""), anna, "node1"); slices.Contains(acts, slotSetMode) {
+	if acts := s.listedAccess(testRecoveryCode("two", ""), "node1"); !slices.Equal(acts, []string{syncRelease, syncBuild}) {
 		t.Errorf("with an older member, a new recovery code amounts to %v", acts)
 	}
 }

@@ -26,6 +26,7 @@ func TestStateRoundTrip(t *testing.T) {
 	rememberAll(s)
 	s.Stolen[testNode("node4").Key].Keys["key-2 payments"] = StolenKey{Slot: "payments", Mode: Generated, Key: testHeld("key-2"), Escrow: true}
 	checklistAll(s)
+	formerAll(s)
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	b, err := json.Marshal(s)

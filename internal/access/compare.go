@@ -15,7 +15,7 @@ type Change struct {
 
 // Eased reports whether the only change is that fewer people must approve.
 func (c Change) Eased() bool {
-	if c.Was == nil {
+	if c.Was == nil || c.Approvals >= c.Was.Approvals {
 		return false
 	}
 	g := c.Grant
