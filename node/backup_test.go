@@ -325,3 +325,23 @@ func TestBackupBesideServerThatHangs(t *testing.T) {
 		t.Errorf("while it hangs: %v", err)
 	}
 }
+
+// The recovery code opens the codes that a node stores, and none that only people have.
+func TestBackupHasNoManualCode(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	newSlot(t, []*Member{m}, "rootca", cluster.Manual)
+	code := recoveryCode(t, m)
+	file := downloaded(t, m)
+	f, err := backup.Read(bytes.NewReader(file), int64(len(file)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var secrets backups.Secrets
+	if err := json.Unmarshal(part(t, f, backup.KindNode, code), &secrets); err != nil {
+		t.Fatal(err)
+	}
+	if len(secrets.Slots) != 1 || len(secrets.Slots[0].Code)+len(secrets.Slots[0].Pending) > 0 {
+		t.Errorf("the backup has %d tokens, or a code of the open manual slot", len(secrets.Slots))
+	}
+}

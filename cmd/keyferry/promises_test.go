@@ -11,32 +11,45 @@ import (
 
 // promises are the cells "cannot" of the table in docs/design.md, and the tests that try each.
 var promises = map[string]string{
-	"read labels, certificates or keys":                                  "syncpkg/TestPackageHidesNames syncpkg/TestUnseal",
-	"change anything unnoticed":                                          "syncpkg/TestFlipAnywhere syncpkg/TestCutAnywhere",
-	"import it after it has expired (a week by default)":                 "syncpkg/TestOpenOrder node/TestRefusedPackages",
-	"read accounts, codes or the audit log in it":                        "backup/TestForeign backup/TestVectors",
-	"change a backup unnoticed":                                          "backup/TestDamaged backup/TestCutOff",
-	"have a cluster of their own restored":                               "backup/TestForeign",
-	"find codes of manual slots":                                         "node/TestSlots cmd/keyferry/TestDemo",
-	"find private keys":                                                  "cmd/keyferry/TestDemo",
-	"send packages in other nodes' names":                                "syncpkg/TestTrust node/TestTrustDecides node/TestFalseRecords",
-	"change the audit trail of others":                                   "node/audit/TestVerifyAuditForged node/audit/TestTrailCheck",
-	"change their own rights":                                            "cluster/TestAccountRules",
-	"approve their own requests":                                         "cluster/TestVotesThatDoNotCount cluster/TestPasswordsOfWhoAsks",
-	"hand out codes by an act that a policy covers":                      "cluster/TestNoWayAroundPolicies cluster/TestWhoHandsOutCodes",
-	"change the audit trail":                                             "cluster/TestChain cluster/TestAuthorization",
+	"read labels, certificates or keys":                  "syncpkg/TestPackageHidesNames syncpkg/TestUnseal",
+	"change anything unnoticed":                          "syncpkg/TestFlipAnywhere syncpkg/TestCutAnywhere",
+	"import it after it has expired (a week by default)": "syncpkg/TestOpenOrder node/TestRefusedPackages",
+	"read accounts, codes or the audit log in it":        "backup/TestForeign backup/TestVectors",
+	"change a backup unnoticed":                          "backup/TestDamaged backup/TestCutOff",
+	"have a cluster of their own restored":               "backup/TestForeign",
+	"find codes of manual slots":                         "node/TestSlots cmd/keyferry/TestDemo",
+	"find private keys":                                  "cmd/keyferry/TestDemo",
+
+	"get more keys onto a token that waits or was removed":      "cluster/TestGuardedSlot cluster/TestLeaveSlot cluster/TestStolenTokenWaits",
+	"find the codes of manual slots in it":                      "node/TestBackupHasNoManualCode",
+	"open keys that smart cards protect without enough of them": "hsm/TestLock card/TestRound cluster/TestBackupCards cluster/TestCardsKeepTheirHolders",
+	"learn anything of its code":                                "node/custody/TestEverySubset",
+
 	"change people, roles or policies":                                   "cluster/TestAuthorization webconf/TestPermissions",
 	"run programs of their own on a node":                                "node/TestRestartCommands node/codefiles/TestSafeWay",
 	"hand out codes":                                                     "cluster/TestWhoHandsOutCodes",
 	"get the keys of a slot that people guard into a token of their own": "cluster/TestGuardedSlot node/TestTokenInGuardedSlot",
-	"learn anything of its code":                                         "node/custody/TestEverySubset",
 
-	"where policies ask for approvals signed with passkeys: approve in others' names, or get keys and shares of more slots": "cluster/TestSignedApprovals cluster/TestPasskeyOfAnApprover cluster/TestNoWayAroundPolicies cluster/TestForgedRecovery node/custody/TestSharesForTheirSplit",
-	"make up commands or changes of the state unnoticed":                                                                    "cluster/TestLeaderCannotSpeakUnnoticed cluster/TestChangesInACopyAreNoticed node/TestForgedCommand",
-	"connect as another node": "cluster/TestForwardedIdentity cluster/link/TestLinkRefusesServers cluster/link/TestLinkRefusesClients",
-	"get a certificate in another node's name, or for any web site": "node/TestCertifyNobodyTwice identity/TestHosts",
-	"have votes count once it is removed":                           "cluster/TestVotesEndWithTheirNode",
-	"take back what other nodes have signed":                        "node/audit/TestVerifyAuditMadeUpOwner node/audit/TestVerifyAuditForged node/audit/TestTrailCheck",
+	"shed the guards of a key by removing its slot, or by restoring or recovering it elsewhere": "cluster/TestTokenComesBack cluster/TestUnknownTokenComesBack cluster/TestKeysComeIntoAFreshSlot cluster/TestRemovedTokensStillGuard",
+
+	"change their own rights":    "cluster/TestAccountRules",
+	"approve their own requests": "cluster/TestVotesThatDoNotCount cluster/TestPasswordsOfWhoAsks",
+	"change the audit trail":     "cluster/TestChain cluster/TestAuthorization",
+
+	"widen access without the approvals of the policies on that way":               "cluster/TestNoWayAroundPolicies cluster/TestWhoHandsOutCodes cluster/TestForceUnderPolicies",
+	"use a removed node's invitation, approvals or shares for it or its successor": "cluster/TestRemovedNodeNeedsAnotherInvitation cluster/TestRequestsEndWithTheNodesTheyName cluster/TestNamesakeGetsNoShares",
+	"approve a request": "cluster/TestWhoMayVote",
+	"do what a policy covers without one approval more than an account needs": "cluster/TestConsoleAsks cluster/TestForce",
+
+	"send packages in other nodes' names":                       "syncpkg/TestTrust node/TestTrustDecides node/TestFalseRecords",
+	"connect as another node":                                   "cluster/TestForwardedIdentity cluster/link/TestLinkRefusesServers cluster/link/TestLinkRefusesClients cluster/TestAdmissionLeavesMembersAlone",
+	"make up commands of other nodes unnoticed, or change people, policies and nodes without an alarm or an audit entry":        "cluster/TestLeaderCannotSpeakUnnoticed cluster/TestChangesInACopyAreNoticed node/TestForgedCommand",
+	"take back what other nodes have signed in the audit trail": "node/audit/TestVerifyAuditMadeUpOwner node/audit/TestVerifyAuditForged node/audit/TestTrailCheck",
+	"have votes count once it is removed":                       "cluster/TestVotesEndWithTheirNode",
+
+	"without the owner key, get a certificate in another node's name, or for any web site": "node/TestCertifyNobodyTwice identity/TestHosts",
+
+	"with the signed policies of [the guide](guides/trust-in-nodes.md#sign-approvals-with-passkeys): approve without an approver's passkey, or get keys and shares of more slots by any command": "cluster/TestSignedApprovals cluster/TestPasskeyOfAnApprover cluster/TestPoliciesOfTheTrustGuide cluster/TestNoWayAroundPolicies cluster/TestForgedRecovery cluster/TestNamesakeGetsNoShares node/custody/TestSharesForTheirSplit",
 }
 
 // TestPromises: each promise of the table has tests that are there, and no promise stands in the table without one.
