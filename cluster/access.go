@@ -12,8 +12,8 @@ import (
 
 // Who has access to the keys of a slot, derived from the State. Pages show it, and authorization compares it (widening.go).
 
-// grounds is everything besides a slot itself that access to its keys depends on. Grants are derived from nothing else, so equal
-// grounds need no comparison.
+// grounds is everything besides a slot itself that access to its keys depends on. Grants are derived from nothing else, so only
+// what differs in it has to be compared.
 type grounds struct {
 	accounts map[string]Account
 	policies map[string]Policy
@@ -154,38 +154,59 @@ func (s Slot) limits() (grants []access.Grant) {
 }
 
 // places returns the tokens of a slot, who has their codes, and between which of them keys go automatically.
-func (g grounds) places(slot Slot) (grants []access.Grant) {
-	newest, _ := slot.Newest()
-	senders := map[string]int{} // their levels
-	for _, node := range sorted(slot.Seats) {
-		seat := slot.Seats[node]
+func (g grounds) places(slot Slot) []access.Grant {
+	return append(slot.tokens(), g.copies(slot)...)
+}
+
+// tokens returns the tokens of a slot, and who has their codes.
+func (s Slot) tokens() (grants []access.Grant) {
+	for _, node := range sorted(s.Seats) {
+		seat := s.Seats[node]
 		token := tokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Waited: seat.Waits})
-		if slot.shares(seat) {
+		if s.shares(seat) {
 			token = token[:1] // the split says who has its code
 		}
-		if slices.Contains(newest.Nodes, node) { // it takes part as soon as it has the custodians' code
-			token[0].Waits = false
-		}
-		if !token[0].Waits && slot.Sync.Mode == Automatic && slot.Sync.Takes(node) {
-			senders[node] = seat.Level
-		}
+		token[0].Waits = !s.letIn(seat)
 		grants = append(grants, token...)
 	}
-	for _, p := range slot.Custody {
+	for _, p := range s.Custody {
 		grants = append(grants, access.Grant{Way: access.Custodians, Name: strconv.Itoa(p.Generation), Members: p.Holders(), Together: p.Threshold, Terms: p.Check})
 	}
-	for _, to := range sorted(senders) {
-		from, level := make([]string, 0, len(senders)), senders[to]
-		for _, e := range g.trust[to] {
-			if high, sends := senders[e.Node]; sends && e.Holds() && !lowers(high, level) {
-				from = append(from, e.Node)
+	return inSlot(s.Label, grants)
+}
+
+// letIn reports whether a token takes part, or will as soon as it has the code of the custodians.
+func (s Slot) letIn(seat Seat) bool {
+	newest, _ := s.Newest()
+	return !seat.Waits || slices.Contains(newest.Nodes, seat.Node)
+}
+
+// copies returns the nodes to which keys of a slot go automatically, each with those that send them.
+func (g grounds) copies(slot Slot) (grants []access.Grant) {
+	if slot.Sync.Mode != Automatic {
+		return nil
+	}
+	nodes := slices.DeleteFunc(sorted(slot.Seats), func(node string) bool { return !slot.Sync.Takes(node) || !slot.letIn(slot.Seats[node]) })
+	levels := make([]int, len(nodes))
+	for i, node := range nodes {
+		levels[i] = slot.Seats[node].Level
+	}
+	for to, node := range nodes {
+		edges := g.trust[node]
+		senders, from := make([]string, 0, len(edges)), 0
+		for i := range edges { // both are in the order of the names
+			for from < len(nodes)-1 && nodes[from] < edges[i].Node {
+				from++
+			}
+			if nodes[from] == edges[i].Node && edges[i].Holds() && !lowers(levels[from], levels[to]) {
+				senders = append(senders, nodes[from])
 			}
 		}
-		if len(from) > 0 {
-			grants = append(grants, access.Grant{Way: access.Copy, Node: to, Members: from})
+		if len(senders) > 0 {
+			grants = append(grants, access.Grant{Way: access.Copy, Slot: slot.Label, Node: node, Members: senders})
 		}
 	}
-	return inSlot(slot.Label, grants)
+	return grants
 }
 
 // formerPlaces returns the tokens that have left a slot, and who has their codes.

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/access"
@@ -111,40 +110,6 @@ func (s *State) widening(cmd Command, m Meta) []access.Change {
 		return nil
 	}
 	return compare(s, &after)
-}
-
-// compare returns what is wider in one State than in another, slot by slot.
-func compare(before, after *State) (changes []access.Change) {
-	was, is := before.grounds(), after.grounds()
-	sameTrust := reflect.DeepEqual(was.trust, is.trust) // quick, since States share the maps that did not change
-	was.trust = is.trust
-	sameHolders := reflect.DeepEqual(was, is)
-	was.trust = before.Trust
-	for _, label := range after.guardedLabels() {
-		old, slot := before.Slots[label], after.Slots[label]
-		if old.Label != slot.Label { // the slot ends
-			continue
-		}
-		old.Label, slot.Label = label, label
-		same := reflect.DeepEqual(old, slot)
-		if !same || !sameHolders {
-			changes = append(changes, access.Widened(was.holders(old, nil), is.holders(slot, nil))...)
-		}
-		if !same || !sameTrust {
-			changes = append(changes, access.Widened(was.places(old), is.places(slot))...)
-		}
-	}
-	return changes
-}
-
-// guardedLabels returns the labels of all slots, and of those that may still come: the ones that applications name, and "" for any other.
-func (s *State) guardedLabels() []string {
-	list := append(sorted(s.Slots), "")
-	for _, a := range s.Apps {
-		list = append(list, a.Slots...)
-	}
-	slices.Sort(list)
-	return slices.Compact(list)
 }
 
 // joining returns what is widened when a token takes part in a slot: for the keys of the slot, and for those that it brings.

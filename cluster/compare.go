@@ -1,0 +1,88 @@
+package cluster
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// compare returns what is wider in one State than in another, slot by slot. It derives only the grants that can differ.
+func compare(before, after *State) (changes []access.Change) {
+	was, is := before.grounds(), after.grounds()
+	wasChanged, isChanged := changedGrounds(was, is)
+	sameTrust := len(isChanged.trust) == 0
+	wasHolders := wasChanged
+	wasHolders.trust = isChanged.trust
+	sameHolders := reflect.DeepEqual(wasHolders, isChanged)
+	if sameTrust && sameHolders && sameMap(before.Slots, after.Slots) {
+		return nil
+	}
+	for _, label := range after.guardedLabels() {
+		old, slot := before.Slots[label], after.Slots[label]
+		if old.Label != slot.Label { // the slot ends
+			continue
+		}
+		oldTerms, terms := Slot{Label: label, Partition: old.Partition, Sync: old.Sync}, Slot{Label: label, Partition: slot.Partition, Sync: slot.Sync}
+		same := reflect.DeepEqual(old, slot)
+		switch {
+		case !same && !reflect.DeepEqual(oldTerms, terms):
+			changes = append(changes, access.Widened(was.holders(oldTerms, nil), is.holders(terms, nil))...)
+		case !sameHolders:
+			changes = append(changes, access.Widened(wasChanged.holders(terms, nil), isChanged.holders(terms, nil))...)
+		}
+		switch {
+		case !same:
+			changes = append(changes, access.Widened(was.places(old), is.places(slot))...)
+		case !sameTrust:
+			changes = append(changes, access.Widened(wasChanged.copies(slot), isChanged.copies(slot))...)
+		}
+	}
+	return changes
+}
+
+// changedGrounds returns two grounds without the accounts, applications, clients and edges that are the same in both.
+func changedGrounds(was, is grounds) (grounds, grounds) {
+	if sameMap(was.policies, is.policies) { // they count for every account
+		was.accounts, is.accounts = differing(was.accounts, is.accounts, func(a, b Account) bool {
+			return a.Disabled == b.Disabled && slices.EqualFunc(a.Roles, b.Roles, sameGrant)
+		})
+	}
+	was.apps, is.apps = differing(was.apps, is.apps, func(a, b App) bool { return reflect.DeepEqual(a, b) })
+	was.clients, is.clients = differing(was.clients, is.clients, func(a, b SigningClient) bool { return reflect.DeepEqual(a, b) })
+	was.trust, is.trust = differing(was.trust, is.trust, func(a, b []Edge) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) })
+	return was, is
+}
+
+// differing returns the entries of after that are new or changed, and what they were before.
+func differing[V any](before, after map[string]V, same func(a, b V) bool) (was, is map[string]V) {
+	if sameMap(before, after) {
+		return nil, nil
+	}
+	was, is = map[string]V{}, map[string]V{}
+	for name, v := range after {
+		old, there := before[name]
+		if there && same(old, v) {
+			continue
+		}
+		if is[name] = v; there {
+			was[name] = old
+		}
+	}
+	return was, is
+}
+
+// sameMap reports whether two States share a map, as they do if a command has not changed it.
+func sameMap[V any](a, b map[string]V) bool {
+	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
+}
+
+// guardedLabels returns the labels of all slots, and of those that may still come: the ones that applications name, and "" for any other.
+func (s *State) guardedLabels() []string {
+	list := append(sorted(s.Slots), "")
+	for _, a := range s.Apps {
+		list = append(list, a.Slots...)
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
