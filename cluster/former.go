@@ -40,14 +40,6 @@ type FormerKey struct {
 	Deleted bool   `json:"deleted,omitempty"` // it was on no token any more, but may be in escrow or in a backup
 }
 
-// Limits of what is remembered. Nothing is dropped to make room: that would be a way to lose guards. New slots and tokens are
-// refused instead.
-const (
-	maxRemoved      = 1000
-	maxFormerTokens = 1000
-	maxFormerKeys   = 5 * maxKeys
-)
-
 // ID identifies a slot among all that have had its label.
 func (s Slot) ID() string { return s.Label + "@" + strconv.FormatInt(s.Created.UnixMilli(), 10) }
 

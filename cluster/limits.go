@@ -272,3 +272,12 @@ const (
 	// maxKeyType bounds what people call the type of a key: "EC P-384".
 	maxKeyType = 64
 )
+
+// Limits of what is remembered of removed tokens. Nothing is dropped to make room: that would be a way to lose guards.
+// New slots and tokens are refused instead.
+const (
+	maxRemoved      = 1000
+	maxFormerTokens = 1000
+	maxFormerKeys   = 5 * maxKeys
+)
+
