@@ -19,7 +19,7 @@ func (s *State) policiesOn(cmd Command, m Meta) []Policy {
 	acts = append(acts, s.effects(cmd, m.Actor, m.Node)...)
 	for _, act := range sorted(s.Policies) {
 		p := s.Policies[act]
-		if s.makesApprover(cmd, m.Actor, p.Role) || p.Signed && s.makesSigner(cmd, p) {
+		if s.makesApprover(cmd, m.Actor, p.Role) || s.makesRequester(cmd, m.Actor, p) || p.Signed && s.makesSigner(cmd, p) {
 			acts = append(acts, act)
 		}
 	}
@@ -66,6 +66,20 @@ func (s *State) makesApprover(cmd Command, actor Actor, role string) bool {
 		return actor != Actor{ByAccount, c.Name} && s.Accounts[c.Name].Has(role)
 	}
 	return false
+}
+
+// makesRequester reports whether cmd lets somebody who approves under p act as another officer. They could then ask in that name, and
+// approve in their own. Enabling an account gives nobody its password.
+func (s *State) makesRequester(cmd Command, actor Actor, p Policy) bool {
+	if s.Protocol() < protocolAccess || actor.Kind != ByAccount || !s.Accounts[actor.Name].Has(p.Role) {
+		return false
+	}
+	return slices.ContainsFunc(officers, func(role string) bool {
+		if c, puts := cmd.(*PutAccount); puts {
+			return (Account{Roles: c.Roles}).Has(role) && widens(s.Accounts[c.Name], c.Roles, role)
+		}
+		return s.makesApprover(cmd, actor, role)
+	})
 }
 
 // makesSigner reports whether cmd gives a passkey to somebody who approves under p. Any node can say that its person asks
