@@ -105,7 +105,7 @@ func ways() map[string]way {
 		"another's certificate":              {"node1", anna, &AddCertificate{Name: "cora", Certificate: testCertificate(9)}, []string{factorCertified, accountPut, accountReset}},
 		"one's own certificate":              {"node1", as("cora"), &AddCertificate{Name: "cora", Certificate: testCertificate(9)}, []string{factorCertified}},
 		"one's own passkey":                  {"node1", as("cora"), &AddPasskey{Name: "cora", Passkey: testPasskey("cora")}, []string{factorPasskey}},
-		"the password of somebody powerless": {"node1", anna, &ResetPassword{Name: "gerd", Hash: testHash}, []string{accountReset}},
+		"the password of somebody powerless": {"node1", anna, &ResetPassword{Name: "gerd", Hash: testHash}, []string{accountReset, factorCertified}},
 		"a recovery code":                    {"node1", anna, testRecoveryCode("two", "one"), []string{recoveryCode, syncRelease, syncBuild, slotSetMode}},
 		"cards that open keys in backups":    {"node1", anna, &ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")}, []string{backupCards, syncRelease, syncBuild}},
 		"a policy":                           {"node1", anna, &SetPolicy{Act: "app.put", Needs: 1, Role: Auditor}, []string{policySet, "app.put"}},

@@ -70,9 +70,16 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		if len(s.Accounts[c.Name].Roles) > 0 {
 			return []string{accountPut, factorCertified}
 		}
+		if s.Protocol() >= protocolAccess { // its roles can be taken before, and given back
+			return []string{factorCertified}
+		}
 	case *AddCertificate:
-		if (actor != Actor{ByAccount, c.Name}) && len(s.Accounts[c.Name].Roles) > 0 {
+		switch {
+		case actor == Actor{ByAccount, c.Name}:
+		case len(s.Accounts[c.Name].Roles) > 0:
 			return []string{accountPut, accountReset}
+		case s.Protocol() >= protocolAccess:
+			return []string{accountReset}
 		}
 	}
 	return nil
