@@ -63,6 +63,15 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	})
 }
 
+// brought returns a seat as it is judged when it replaces old. A generated code does not end the wait of a token whose code people
+// had: they may have its SO PIN, or a session that is still open.
+func (s *State) brought(seat, old Seat) Seat {
+	if s.Protocol() >= protocolAccess && old.Serial == seat.Serial && old.Mode == Manual && seat.Mode == Generated {
+		seat.Mode, seat.Kept = Manual, true
+	}
+	return seat
+}
+
 // officersActs are what only security officers decide about a token and the keys that it brings.
 var officersActs = []string{slotSetMode, seatLevel, slotPartition, accountPut}
 

@@ -26,12 +26,15 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 	switch {
 	case c.Act == slotCreate:
 		put := PutSeat{Slot: c.Slot, Seat: Seat{Module: c.Module, Serial: cmp.Or(c.Token, unknownToken), Mode: c.Mode, CodeFacts: CodeFacts{Kept: c.Kept}}}
+		if c.Token != "" && !c.Reclaims && c.Mode == Generated { // a new code does not lock out those who had the old one: see State.brought
+			put.Seat.Mode, put.Seat.Kept = Manual, true
+		}
 		s.Acts = map[string]Act{"": c.running(s, m)}
 		slot, seat, err := put.place(s, m)
 		if err != nil {
 			return nil
 		}
-		return s.joining(slot, seat)
+		return append(s.joining(slot, seat), s.sharing(slot, seat)...)
 	case !there:
 		return nil
 	case c.Act == slotSetMode && c.Mode != "":
@@ -41,6 +44,30 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 		return access.Widened(s.grounds().places(slot), s.grounds().places(after))
 	}
 	return append(c.bringing(s, slot, m.Node), c.changingKey(s, slot)...)
+}
+
+// sharing returns what is widened if a token is one that a slot already has or had, as with an HSM that several nodes reach. It does
+// not help that it would wait: the keys are on it. Serial numbers are not unique, so this only asks for approval.
+func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
+	after := slot
+	after.Seats = with(slot.Seats, seat.Node, seat)
+	own := slices.ContainsFunc(slot.Former.Tokens, func(t FormerToken) bool { return t.Serial == seat.Serial })
+	for _, label := range sorted(s.Slots) {
+		other := s.Slots[label]
+		for _, node := range sorted(other.Seats) {
+			switch same := other.Seats[node]; {
+			case same.Serial != seat.Serial:
+			case label == slot.Label:
+				own = true
+			default: // the keys of this slot would appear in that one
+				changes = append(changes, s.arriving(after, other, same, nil)...)
+			}
+		}
+	}
+	if own { // its requester has the code already
+		changes = append(changes, slices.DeleteFunc(s.arriving(slot, after, seat, nil), func(c access.Change) bool { return c.Way != access.Unattended })...)
+	}
+	return changes
 }
 
 // bringing returns what is widened for keys that come from a backup or from escrow.

@@ -64,12 +64,13 @@ func TestTokenComesBack(t *testing.T) {
 		"by somebody who decides":       {Generated, "node1", "root", "100", Manual, anna, "", 3},
 		"under another label":           {Manual, "node1", "other", "100", Manual, carl, "", 3},
 		"on another node":               {Manual, "node2", "root", "100", Manual, carl, officer, 3},
-		"its keys on another token":     {Generated, "node1", "other", "999", Generated, carl, "seat.level by security-officer", 0},
+		"its keys on another token":     {Generated, "node1", "other", "999", Generated, carl, officer + ", seat.level by security-officer", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := rootSlot(t, c.was)
 			s := play(t, before, rootLeaves)
 			take := step{c.node, c.by, takingOver(s, c.label, c.serial, c.mode)}
+			take.cmd.(*BeginAct).Reclaims = c.was == Generated && c.serial == "100"
 			if got := rulesOn(s, take); got != c.asks {
 				t.Fatalf("it answers to %q, want %q", got, c.asks)
 			}

@@ -137,7 +137,7 @@ func (c *PutSeat) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	seat.Waits = (!seated || old.Serial != seat.Serial || old.Waits) && s.mustWait(slot, seat, m)
+	seat.Waits = (!seated || old.Serial != seat.Serial || old.Waits) && s.mustWait(slot, s.brought(seat, old), m)
 	if seat.Mode != Shared && old.Mode == Shared {
 		slot.leaves(m.Node)
 	}
