@@ -30,6 +30,7 @@ const (
 	AlertMisuse       = "approval-misuse" // an approval was used for something else, or twice
 	AlertForged       = "forged"          // a node is named for what it did not send
 	AlertLoss         = "keys-lost"       // a token has lost most of its keys at once
+	AlertEscrow       = "escrow-failed"   // a copy in escrow does not open, or is not what it is listed as
 )
 
 var noteAlerts = map[string]string{
@@ -92,6 +93,9 @@ type Act struct {
 
 	From     List[string] `json:"from,omitzero" since:"4"`      // IDs of the slots whose token or keys it brings
 	Reclaims bool         `json:"reclaims,omitempty" since:"4"` // see BeginAct
+
+	Master  string `json:"master,omitempty" since:"4"`  // fingerprint of the master escrow key for which it may still list a copy
+	Escrows string `json:"escrows,omitempty" since:"4"` // fingerprint of that key; empty: the one that it creates
 }
 
 // BeginAct authorizes and records an act before it runs. The act may run only after Apply returned
@@ -237,6 +241,7 @@ func (c *BeginAct) running(s *State, m Meta) Act {
 	if c.Act == escrowRecover {
 		act.Recovers = c.Keys.Items()[0].Fingerprint
 	}
+	act.Master, act.Escrows = c.mayList(s)
 	return act
 }
 

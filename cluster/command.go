@@ -126,6 +126,7 @@ var kinds = map[string]kind{
 	"escrow.master-gone": {func() Command { return new(RemoveMaster) }, 3, MayManageEscrow, false},
 	"escrow.default":     {func() Command { return new(SetEscrowSlot) }, 3, MayManageEscrow, false},
 	escrowPut:            {func() Command { return new(PutEscrowed) }, 3, MayManageKeys, false},
+	escrowVerify:         {func() Command { return new(ReportEscrowed) }, 4, MayReport, true},
 	"escrow.drop":        {func() Command { return new(DropEscrowed) }, 3, MayManageEscrow, false},
 
 	policySet:           {func() Command { return new(SetPolicy) }, 1, MayManagePolicies, false},

@@ -221,6 +221,7 @@ func TestAuthorization(t *testing.T) {
 		"escrow.master-gone": {&RemoveMaster{Key: "master-2"}, operators},
 		"escrow.default":     {&SetEscrowSlot{Slot: "vault"}, operators},
 		escrowPut:            {testEscrowed("key-1", "master-1"), operators},
+		escrowVerify:         {&ReportEscrowed{[]EscrowResult{{Key: "key-2", Copy: Escrowed{}.Digest()}}}, nodes},
 		"escrow.drop":        {&DropEscrowed{Key: "key-2", Label: "key-2"}, operators},
 		"backup.keys":        {&ReportBackedUp{Slot: "payments"}, nodes},
 		"backup.drilled":     {&RecordDrill{testDrill("drill-1")}, nodes},

@@ -13,7 +13,9 @@ import (
 type Escrow struct {
 	Default string               `json:"default,omitempty"` // slot whose active master escrow key new keys are wrapped for
 	Masters map[string]MasterKey `json:"masters,omitempty"` // by fingerprint
-	Keys    map[string]Escrowed  `json:"keys,omitempty"`    // by fingerprint
+	Keys    map[string]Escrowed  `json:"keys,omitempty"`    // by fingerprint; State.EscrowVerdict says whether a copy can be relied on
+
+	Replacements map[string]Escrowed `json:"replacements,omitempty" since:"4"` // of failed copies that a policy guards, until they are verified
 }
 
 // IsZero reports whether there is no escrow.
@@ -42,6 +44,8 @@ type Escrowed struct {
 	By      string    `json:"by"`
 	SHA256  string    `json:"sha256"`  // of Wrapped
 	Wrapped []byte    `json:"wrapped"` // the key with its attributes, as node/escrow writes it; carried unread
+
+	Checks map[string]EscrowCheck `json:"checks,omitempty" since:"4"` // by node; set by ReportEscrowed
 }
 
 // Limits of escrow.
@@ -286,15 +290,10 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 		return err
 	}
 	e.Node, e.Level, e.Time, e.By = m.Node, seat.Level, m.Time, m.Actor.String()
-	s.Escrow.Keys = with(s.Escrow.Keys, c.Key, e)
-	return nil
-}
-
-// CheckReplaceEscrowed refuses to replace what is kept of a key where a policy guards its removal: the cluster cannot verify the new copy.
-func (s *State) CheckReplaceEscrowed(fingerprint string) error {
-	if old, kept := s.Escrow.Keys[fingerprint]; kept && (s.CoveredAct(keyDestroy) || s.CoveredAct(keyRemoveHere)) {
-		return refuse("escrow-guarded", clip(old.Label))
+	if s.Protocol() >= ProtocolVerified {
+		return s.listCopy(c.Key, e, m)
 	}
+	s.Escrow.Keys = with(s.Escrow.Keys, c.Key, e)
 	return nil
 }
 
@@ -352,6 +351,7 @@ func (c *DropEscrowed) apply(s *State, _ Meta) error {
 		return refuse("not-in-escrow", clip(c.Label))
 	}
 	s.Escrow.Keys = without(s.Escrow.Keys, c.Key)
+	s.dropReplacement(c.Key)
 	return nil
 }
 

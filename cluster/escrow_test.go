@@ -31,9 +31,11 @@ func escrowHistory() []step {
 		{"node2", anna, &SetPartition{Slot: "vault", Uses: []string{UseEscrow}, Accounts: AllAccounts}},
 		{"node2", daemon2, &ReportKeys{Slot: "vault", Put: []Held{testHeld("master-1"), testHeld("master-2")}}},
 		{"node2", anna, master("master-1")},
-		{"node2", anna, master("master-2")},
+		{"node1", anna, taking("act-take", "key-2")},
 		{"node1", anna, testEscrowed("key-2", "master-1")},
 		{"node1", anna, &SetPolicy{Act: escrowRecover, Needs: 1, Role: Auditor}},
+		{"node1", anna, &EndAct{ID: "act-take", Result: Done}},
+		{"node2", anna, master("master-2")},
 		asks("approval-escrow", "node1", anna, recovery("act-escrow", "key-2")),
 		approves("vera", "approval-escrow", "node1", anna, recovery("", "key-2")),
 		{"node1", anna, recovery("act-escrow", "key-2")},
@@ -56,7 +58,7 @@ func TestEscrow(t *testing.T) {
 	unruled.Policies = without(s.Policies, escrowRecover)
 	few := *s
 	few.Policies = with(s.Policies, escrowRecover, Policy{Act: escrowRecover, Needs: 9, Role: Auditor})
-	back := play(t, s, step{"node1", anna, testEscrowed("key-9", "master-1")}, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-9")}}},
+	back := play(t, s, step{"node1", anna, taking("act-9", "key-9")}, step{"node1", anna, testEscrowed("key-9", "master-1")}, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-9")}}},
 		step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"key-9"}}})
 	back.Policies = with(s.Policies, keysRestore, Policy{Act: keysRestore, Needs: 2, Role: Auditor})
 	level := func(slot, node, serial string, level int) *State {
@@ -101,7 +103,7 @@ func TestEscrow(t *testing.T) {
 		"such a slot as the default":      {s, step{"node1", anna, &SetEscrowSlot{Slot: "payments"}}, "does not allow key escrow"},
 		"a default slot of a lower level": {level("payments", "node2", "200", 3), step{"node1", anna, &SetEscrowSlot{Slot: "vault"}}, "security level is too low"},
 		"escrow at a lower level":         {level("payments", "node1", "100", 3), step{"node1", anna, testEscrowed("key-1", "master-1")}, "has a lower level (0)"},
-		"a copy replaced":                 {&unguarded, step{"node1", anna, testEscrowed("key-2", "master-1")}, ""},
+		"a copy replaced":                 {play(t, &unguarded, step{"node1", anna, taking("act-9", "key-2")}), step{"node1", anna, testEscrowed("key-2", "master-1")}, ""},
 		"a guarded copy replaced":         {&guarded, step{"node1", anna, testEscrowed("key-2", "master-1")}, "a policy protects that copy"},
 		"a master key replaced":           {s, step{"node2", anna, &AddMaster{Key: "master-1", Slot: "vault", Label: "x", Public: masterPoint}}, "already the master escrow key"},
 		"escrow under a lost master key":  {forgotten, step{"node1", anna, testEscrowed("key-1", "master-1")}, "no node has the master escrow key"},
@@ -115,7 +117,8 @@ func TestEscrow(t *testing.T) {
 			t.Errorf("recorded %+v", next.Packages["pkg-escrow"])
 		}
 	}
-	high := play(t, level("vault", "node2", "280", 3), step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}}, step{"node1", anna, testEscrowed("key-1", "master-1")},
+	high := play(t, level("vault", "node2", "280", 3), step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 3}},
+		step{"node1", anna, taking("act-9", "key-1")}, step{"node1", anna, testEscrowed("key-1", "master-1")},
 		step{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 2}})
 	if _, err := try(t, high, step{"node1", anna, recovery("act-7", "key-1")}); !isCode(err, Conflict) || !strings.Contains(err.Error(), "never go to a lower level") {
 		t.Errorf("a key of level 3 recovered to level 2: %v", err)

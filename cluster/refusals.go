@@ -252,6 +252,7 @@ var refusals = map[string]refusal{
 	"master-lost":           {Conflict, "no node has the master escrow key %q of slot %q any more: restore it from a backup, or create another one"},
 	"master-exists":         {Conflict, "this key is already the master escrow key %q"},
 	"escrow-guarded":        {Conflict, "the key %q is already in escrow, and a policy protects that copy: remove the key from escrow, which needs approval, then add it again"},
+	"escrow-without-action": {Conflict, "the key %q is not taken into escrow, because no action for that is under way on node %q: try again"},
 	"escrow-masters-full":   {Full, "there are %s master escrow keys, which is the maximum: remove one first"},
 	"escrow-full":           {Full, "%s keys are in escrow, which is the maximum: remove some first"},
 	"escrow-no-master":      {Conflict, "slot %q has no master escrow key: create one there first"},

@@ -124,9 +124,10 @@ func (s *State) encode(to io.Writer) error {
 	s.encodeBackup(w)
 	if !s.Escrow.IsZero() {
 		e := s.Escrow
-		e.Keys = nil
+		e.Keys, e.Replacements = nil, nil
 		w.put(record{Type: "escrow", Value: e})
 		putAll(w, "escrowed", s.Escrow.Keys)
+		putAll(w, "escrow-replacement", s.Escrow.Replacements)
 	}
 	w.put(record{Type: "end", Value: w.count})
 	if w.err != nil {
@@ -364,6 +365,8 @@ func (r *reader) family(raw rawRecord) error {
 		return unmarshal(raw.Value, &s.Escrow)
 	case "escrowed":
 		return set(&s.Escrow.Keys, raw.Key, raw.Value)
+	case "escrow-replacement":
+		return set(&s.Escrow.Replacements, raw.Key, raw.Value)
 	case "stolen":
 		r.thief = raw.Key
 		return set(&s.Stolen, raw.Key, raw.Value)

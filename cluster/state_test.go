@@ -27,6 +27,7 @@ func TestStateRoundTrip(t *testing.T) {
 	s.Stolen[testNode("node4").Key].Keys["key-2 payments"] = StolenKey{Slot: "payments", Mode: Generated, Key: testHeld("key-2"), Escrow: true}
 	checklistAll(s)
 	formerAll(s)
+	escrowAll(s)
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	b, err := json.Marshal(s)

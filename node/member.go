@@ -297,6 +297,7 @@ func (m *Member) run() {
 		m.Sync.Resume,        // imports that were interrupted
 		m.Sync.Travel,        // packages that are sent automatically
 		m.Escrow.Follow,      // keys from escrow whose import has not begun
+		m.Escrow.Verify,      // copies in escrow that no other node has verified
 		m.host.Acts.Flush,    // audit entries from a time without quorum
 		m.Backups.Watch,      // by schedule
 		m.Restores.Finish,    // the checklist after a restore

@@ -96,6 +96,7 @@ var alertWords = map[string]string{
 	cluster.AlertMisuse:       "Approval misused",
 	cluster.AlertForged:       "Not sent by that node",
 	cluster.AlertLoss:         "Most keys of a token missing",
+	cluster.AlertEscrow:       "Copy in escrow failed",
 }
 
 // alertMark is the alert of an entry.

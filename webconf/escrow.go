@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -58,7 +59,19 @@ func takeKey(c *call) error {
 	if err := c.m.Escrow.Take(c.Request().Context(), c.actor, slot, fp); err != nil {
 		return c.again(f, "", err, showKey)
 	}
+	if c.warnOfEscrow(fp) {
+		return c.redirect(paths.Key(slot, fp))
+	}
 	return c.done(paths.Key(slot, fp), "The key is in escrow.")
+}
+
+// warnOfEscrow warns on the next page where a key has a copy in escrow that nobody can rely on, and reports whether it did.
+func (c *call) warnOfEscrow(fingerprint string) bool {
+	warning := coverage.EscrowCopyOf(c.m.State(), fingerprint).Warning()
+	if warning != "" {
+		c.warn(warning)
+	}
+	return warning != ""
 }
 
 func recoveryApproval(s *cluster.State) string {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -14,11 +15,16 @@ import (
 // escrowPages are the pages about keys in escrow.
 func escrowPages(v *situation.Situation, text string) (list []page) {
 	key := escrow.Key{Fingerprint: strings.Repeat("0a", 32), Label: text, Type: "EC P-256", Slot: text, Since: v.Now, By: "account/" + text, Master: text, SHA256: strings.Repeat("0b", 32), Nodes: []string{v.Node}}
-	lost := key
-	lost.Nodes = nil
+	key.Source, key.Copy = v.Node, coverage.EscrowCopy{State: cluster.EscrowVerified, Node: v.Node, Time: v.Now}
+	lost, waits, replaced := key, key, key
+	lost.Nodes, lost.Copy = nil, coverage.EscrowCopy{State: cluster.EscrowFailed, Node: v.Node, Time: v.Now, Problem: text}
+	waits.Copy = coverage.EscrowCopy{State: cluster.EscrowUnverified, Needs: text}
+	replaced.Copy = lost.Copy
+	replaced.Copy.Replacement = &waits.Copy
+	list = append(list, newEscrowedPage(escrowedView{Key: waits, Node: v.Node}, newForm("recover", nil)), newEscrowedPage(escrowedView{Key: replaced, Node: v.Node}, newForm("recover", nil)))
 	master := escrow.Master{Fingerprint: "0c", Label: text, Slot: text, Active: true, Keys: 2, Nodes: []string{v.Node}, Created: v.Now}
 	idle := escrow.Master{Fingerprint: "0d", Label: "old", Slot: text}
-	full := escrowView{View: escrow.View{Default: text, Masters: []escrow.Master{master, idle}, Keys: []escrow.Key{key, lost}}, Node: v.Node, Slots: []string{text}, Defaults: []string{text}, Approval: text}
+	full := escrowView{View: escrow.View{Default: text, Masters: []escrow.Master{master, idle}, Keys: []escrow.Key{key, lost, waits, replaced}}, Node: v.Node, Slots: []string{text}, Defaults: []string{text}, Approval: text}
 	for _, f := range []*form{newForm("master", nil), failed("master", text), failed("default", text)} {
 		list = append(list, newEscrowPage(escrowView{Node: v.Node}, f), newEscrowPage(full, f))
 	}
@@ -49,7 +55,7 @@ func TestEscrowPages(t *testing.T) {
 	carl.follow(carl.post("/slots/CA/new-key", "label", "root-2026", "type", issuing.DefaultType, "escrow", "yes")).wants(t, http.StatusOK, "The key root-2026 was created on node1.")
 
 	fp := a.fingerprint(t, "root-2026")
-	carl.get("/coverage/CA/"+fp).wants(t, http.StatusOK, "In escrow")
+	carl.get("/coverage/CA/"+fp).wants(t, http.StatusOK, "In escrow", "was verified only by node1, which created it")
 	carl.follow(carl.post("/slots/CA/new-key", "label", "tls", "type", issuing.DefaultType)).wants(t, http.StatusOK, "The key tls was created on node1.")
 	carl.get("/coverage/CA/"+a.fingerprint(t, "tls")).wants(t, http.StatusOK, "Keep in escrow")
 	carl.follow(carl.post("/coverage/CA/"+a.fingerprint(t, "tls")+"/escrow")).wants(t, http.StatusOK, "The key is in escrow.")

@@ -94,6 +94,7 @@ func uncertifiedKey(c *call, slot string, b issuing.BroughtKey) (issuing.Created
 func finishKeyImport(c *call, key issuing.Created, note string, certificates keyCertificates, others string) error {
 	stored, left := certificates.store(c, key)
 	awaitCopies(c, key.Slot, key.Fingerprint)
+	c.warnOfEscrow(key.Fingerprint)
 	switch {
 	case stored == 1:
 		note += " Its certificate was imported."

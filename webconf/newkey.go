@@ -75,6 +75,7 @@ func createKey(c *call) error {
 		return c.again(f, "label", err, showNewKey)
 	}
 	awaitCopies(c, slot, made.Fingerprint)
+	c.warnOfEscrow(made.Fingerprint)
 	note := fmt.Sprintf("The key %s was created on %s.", made.Label, made.Node)
 	if travel := newKeyTravels(c.m.State(), slot); travel != "" {
 		note += " " + travel

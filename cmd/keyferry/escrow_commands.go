@@ -2,11 +2,13 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
 
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/spf13/cobra"
 )
@@ -15,8 +17,8 @@ func (a *app) escrowCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "escrow",
 		Short: "Keep keys in escrow, and recover them",
-		Long: `Show the keys in escrow and the master escrow keys. A key in escrow can be recovered after all tokens
-have lost it, if several people approve.`,
+		Long: `Show the keys in escrow and the master escrow keys. A key with a verified copy can be recovered after all
+tokens have lost it, if several people approve.`,
 		Example: "  keyferry escrow\n  keyferry keys create RootCA --label root-2026 --escrow",
 		Args:    cobra.NoArgs,
 		RunE:    list(a, at("/escrow"), escrowTable),
@@ -43,9 +45,16 @@ its tokens need the highest security level that other slots have.`,
 			Use:   "add SLOT KEY",
 			Short: "Keep an existing key in escrow",
 			Long: `Take a key on this node into escrow. If it is there already, what is kept is replaced: with the certificates
-that the key has now, and for the master escrow key that is active now.`,
+that the key has now, and for the master escrow key that is active now. Where a policy guards keys from
+being destroyed, only a copy that has failed its check can be replaced.`,
 			Args: cobra.ExactArgs(2),
-			RunE: a.tell(http.MethodPost, "/slots/%s/key/%s/escrow", nil),
+			RunE: func(c *cobra.Command, args []string) error {
+				err := a.tell(http.MethodPost, "/slots/%s/key/%s/escrow", nil)(c, args)
+				if err == nil {
+					a.warnOfEscrow(c.Context(), args[0], args[1])
+				}
+				return err
+			},
 		},
 		&cobra.Command{
 			Use:   "remove KEY",
@@ -70,9 +79,27 @@ func escrowTable(v escrow.View, row func(...any)) {
 		row(m.Label, m.Slot, map[bool]string{true: "yes", false: "no"}[v.Used(m)], m.Keys, cmp.Or(strings.Join(m.Nodes, ", "), "no node"))
 	}
 	row()
-	row("KEY IN ESCROW", "SLOT", "TYPE", "SINCE", "IN THE HSMS OF")
+	row("KEY IN ESCROW", "SLOT", "TYPE", "SINCE", "IN THE HSMS OF", "COPY")
 	for _, k := range v.Keys {
-		row(k.Label, k.Slot, k.Type, k.Since.Format("2006-01-02 15:04 UTC"), cmp.Or(strings.Join(k.Nodes, ", "), "no node"))
+		row(k.Label, k.Slot, k.Type, k.Since.Format("2006-01-02 15:04 UTC"), cmp.Or(strings.Join(k.Nodes, ", "), "no node"), copyColumn(k.Copy))
+	}
+}
+
+// copyColumn is the state of a copy, and the reason where it is not good.
+func copyColumn(c coverage.EscrowCopy) string {
+	if c.State.Good() {
+		return fmt.Sprintf("%s (%s)", c.State, c.Node)
+	}
+	return strings.TrimPrefix(c.Words(), "is ")
+}
+
+// warnOfEscrow warns where a key has a copy in escrow that nobody can rely on yet.
+func (a *app) warnOfEscrow(ctx context.Context, slot, key string) {
+	d, err := get[coverage.KeyDetails](ctx, a.client(), keyPath(slot, key))
+	if err != nil {
+		fmt.Fprintln(a.err, `It is not known whether the copy in escrow is verified: see "keyferry escrow".`)
+	} else if warning := d.EscrowCopy.Warning(); warning != "" {
+		fmt.Fprintln(a.err, printable(warning))
 	}
 }
 

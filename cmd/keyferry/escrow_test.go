@@ -103,7 +103,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 	key := state().Keys[0]
 	n.must("", "keys", "create", "pki", "--label", "tls", "--no-certificate")
 	n.must("", "escrow", "add", "pki", "tls")
-	if v := state(); len(v.Keys) != 2 || v.Masters[0].Keys != 2 {
+	if v := state(); len(v.Keys) != 2 || v.Masters[0].Keys != 2 || v.Keys[1].Copy.State != "self-verified" {
 		t.Errorf("after an existing key was added: %+v", v)
 	}
 	n.must("", "escrow", "remove", "tls")

@@ -32,6 +32,9 @@ rsa-3072 or rsa-4096.`,
 				return errors.New("name the key with --label: programs find it by that")
 			}
 			made, err := post[issuing.Created](c.Context(), a.client(), "/slots/"+segment(args[0])+"/keys", n)
+			if err == nil && n.Escrow {
+				a.warnOfEscrow(c.Context(), args[0], made.Fingerprint)
+			}
 			return a.show(made, err, func(row func(...any)) {
 				row("Label", made.Label)
 				row("ID", made.ID)

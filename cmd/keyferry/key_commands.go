@@ -256,8 +256,10 @@ func keyTable(d keyDetails, row func(...any)) {
 	if len(d.Clients) > 0 {
 		row("Signing clients", strings.Join(d.Clients, ", "))
 	}
-	if !d.Escrowed.IsZero() {
-		row("In escrow", "since "+d.Escrowed.Format("2006-01-02 15:04 UTC"))
+	if c := d.EscrowCopy; c.State.Good() {
+		row("In escrow", "since "+d.Escrowed.Format("2006-01-02 15:04 UTC")+"; the copy "+c.Words())
+	} else if c.State != "" {
+		row("In escrow", "do not rely on it: the copy "+c.Words())
 	}
 	for _, token := range d.LastCopies() {
 		with := token[0]

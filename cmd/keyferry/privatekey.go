@@ -100,6 +100,9 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 		return "", err
 	}
 	fmt.Fprintf(a.out, "The %s key %s was imported on %s. Its fingerprint is %s.\n", made.Type, made.Label, made.Node, made.Fingerprint)
+	if b.Escrow {
+		a.warnOfEscrow(ctx, slot, made.Fingerprint)
+	}
 	if key.PSS {
 		fmt.Fprintln(a.out, "The file limits the key to RSA-PSS. In the HSM, it is an ordinary RSA key without that limit.")
 	}

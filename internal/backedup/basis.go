@@ -85,7 +85,10 @@ func Guards(s *cluster.State) string {
 	for name, c := range inOrder(s.SigningClients) {
 		d.line("client %q %q %q", name, c.Token, c.Certificate) // a restore suspends it in any case
 	}
-	d.line("escrow %q %q", slices.Sorted(maps.Keys(s.Escrow.Masters)), slices.Sorted(maps.Keys(s.Escrow.Keys)))
+	d.line("escrow %q", slices.Sorted(maps.Keys(s.Escrow.Masters)))
+	for fp, e := range inOrder(s.Escrow.Keys) {
+		d.line("copy %q %q", fp, e.SHA256) // an earlier one may have failed
+	}
 	d.line("lost %q %q", slices.Sorted(maps.Keys(s.Destroyed)), slices.Sorted(maps.Keys(s.Stolen)))
 	return d.String()
 }

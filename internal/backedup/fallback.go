@@ -12,8 +12,10 @@ import (
 // A Fallback is what brings a key back once no token has it. Confirmations that remove a key show it.
 type Fallback struct {
 	Key
-	Escrow  bool `json:"in_escrow"`         // and a node that remains has the master escrow key
+	Escrow  bool `json:"in_escrow"`         // its copy is verified, and a node that remains has the master escrow key
 	Leaving bool `json:"leaving,omitempty"` // Backup is on the machine of the node that is being removed
+
+	Unverified bool `json:"escrow_unverified,omitempty"` // a copy in escrow is neither verified nor known to have failed
 }
 
 // FallbackOf returns the fallback of one key.
@@ -28,6 +30,9 @@ func Fallbacks(s *cluster.State, slot string, fingerprints []string, leaving str
 	rest.files = slices.DeleteFunc(slices.Clone(all.files), func(f reported) bool { return f.Local && f.node == leaving })
 	for _, fp := range fingerprints {
 		f := Fallback{Key: rest.key(fp), Escrow: recoverable(s, fp, leaving)}
+		if e, kept := s.Escrow.Keys[fp]; kept {
+			f.Unverified = s.EscrowVerdict(e) == cluster.EscrowUnverified
+		}
 		if f.Backup.File == "" && leaving != "" {
 			f.Key = all.key(fp)
 			f.Leaving = f.Backup.File != ""
@@ -52,10 +57,10 @@ func OnlyOn(s *cluster.State, node string) (list []Fallback) {
 	return list
 }
 
-// recoverable reports whether a key is in escrow, and a node other than leaving has the master key that opens it.
+// recoverable reports whether a key has a verified copy in escrow, and a node other than leaving has the master key that opens it.
 func recoverable(s *cluster.State, fingerprint, leaving string) bool {
 	e, kept := s.Escrow.Keys[fingerprint]
-	if !kept {
+	if !kept || !s.EscrowVerdict(e).Good() {
 		return false
 	}
 	for node, inventory := range s.Keys[s.Escrow.Masters[e.Master].Slot] {
@@ -79,6 +84,10 @@ func (f Fallback) Words() string {
 		return "can be recovered from escrow" + unknown
 	case f.Escrow:
 		return "can be recovered from escrow, but not from a stored backup"
+	case f.Unverified && f.Status == Unknown:
+		return "has a copy in escrow that is not verified, and may be in no backup" + unknown
+	case f.Unverified:
+		return "cannot be restored from a stored backup, and its copy in escrow is not verified"
 	case f.Status == Unknown:
 		return "cannot be recovered from escrow, and may be in no backup" + unknown
 	default:

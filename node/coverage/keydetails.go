@@ -23,7 +23,8 @@ type KeyDetails struct {
 	Beside  []KeyCert `json:"certificate_list"`  // beside it, on this node's token and elsewhere
 	Problem string    `json:"problem,omitempty"` // why Beside is not known
 
-	Escrowed time.Time `json:"in_escrow_since,omitzero"` // zero: it is not in escrow
+	Escrowed   time.Time  `json:"in_escrow_since,omitzero"` // zero: it is not in escrow; see InEscrowSince
+	EscrowCopy EscrowCopy `json:"escrow_copy,omitzero"`     // zero: no copy is listed
 }
 
 // KeyCopy is a key on one node, as that has reported it.

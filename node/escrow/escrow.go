@@ -93,6 +93,9 @@ type Key struct {
 	Master      string    `json:"master_key"` // its label
 	SHA256      string    `json:"sha256"`     // of what is kept
 	Nodes       []string  `json:"nodes"`      // whose HSMs have the key now
+
+	Source string              `json:"added_on"` // node that listed the copy
+	Copy   coverage.EscrowCopy `json:"copy"`     // whether it can be relied on
 }
 
 // Look is escrow as this node knows it.
@@ -107,7 +110,7 @@ func Look(s *cluster.State) View {
 			nodes = append(nodes, Holders(s, slot, fp)...)
 		}
 		slices.Sort(nodes)
-		v.Keys = append(v.Keys, Key{fp, k.Label, k.Type, k.Slot, k.Time, k.By, s.Escrow.Masters[k.Master].Label, k.SHA256, slices.Compact(nodes)})
+		v.Keys = append(v.Keys, Key{fp, k.Label, k.Type, k.Slot, k.Time, k.By, s.Escrow.Masters[k.Master].Label, k.SHA256, slices.Compact(nodes), k.Node, coverage.EscrowCopyOf(s, fp)})
 	}
 	slices.SortFunc(v.Masters, func(a, b Master) int {
 		return cmp.Or(strings.Compare(a.Slot, b.Slot), a.Created.Compare(b.Created), strings.Compare(a.Fingerprint, b.Fingerprint))

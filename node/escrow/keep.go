@@ -60,8 +60,8 @@ func (e *Escrow) Prepare(slot string, act *acts.Act) error {
 	return err
 }
 
-// Keep takes a key on a token of this node into escrow. It counts once an HSM with the master escrow key has opened it, and the key has
-// signed there: a copy that does not open would be noticed on the day when it is needed.
+// Keep takes a key on a token of this node into escrow. The copy is tested before it is recorded, so that one that does not open
+// replaces nothing. It counts once the recorded copy is verified, for which Keep waits a moment.
 func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm.Token, key hsm.Key, kind string) error {
 	master := act.Escrow
 	point := e.h.State().Escrow.Masters[master].Public
@@ -79,9 +79,16 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 	if err != nil {
 		return err
 	}
-	_, err = e.h.Cluster.Apply(ctx, &cluster.PutEscrowed{Key: keyforms.Fingerprint(key),
-		Escrowed: cluster.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}, act.Actor)
-	return err
+	if !serves(kind, w.Key) { // the key has just got its certificate
+		kind = purposeOf(w.Key)
+	}
+	put := &cluster.PutEscrowed{Key: keyforms.Fingerprint(key),
+		Escrowed: cluster.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}
+	if _, err := e.h.Cluster.Apply(ctx, put, act.Actor); err != nil {
+		return err
+	}
+	e.awaitVerdict(ctx, put.Key)
+	return nil
 }
 
 // label is the name of a key in escrow. People type it, so a key without a label is named by its fingerprint.

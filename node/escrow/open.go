@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,32 +40,51 @@ type answer struct {
 	Error      string `json:"error,omitempty"`
 }
 
-// opener is a node that can open keys in escrow now: this one, if it can.
-func (e *Escrow) opener(s *cluster.State, master string) (string, error) {
-	m := s.Escrow.Masters[master]
-	nodes := Holders(s, m.Slot, master)
-	for _, node := range nodes {
-		if node == e.h.Name() && s.Slots[m.Slot].Seats[node].State == cluster.Active {
-			return node, nil
+// openers are the nodes that can open keys in escrow now. This one comes first.
+func (e *Escrow) openers(s *cluster.State, master string) (open []string) {
+	slot := s.Escrow.Masters[master].Slot
+	for _, node := range Holders(s, slot, master) {
+		switch {
+		case s.Slots[slot].Seats[node].State != cluster.Active:
+		case node == e.h.Name():
+			open = slices.Insert(open, 0, node)
+		case e.around.Peers.Answers(node):
+			open = append(open, node)
 		}
 	}
-	for _, node := range nodes {
-		if s.Slots[m.Slot].Seats[node].State == cluster.Active && e.around.Peers.Answers(node) {
-			return node, nil
-		}
-	}
-	if len(nodes) == 0 {
-		return "", acts.Refuse("no node has the master escrow key %q any more: restore it from a backup", m.Label)
-	}
-	return "", acts.Refuse("the master escrow key %q cannot be used now: slot %q must be open on %s", m.Label, m.Slot, strings.Join(nodes, " or "))
+	return open
 }
 
-// ask has a node with the master escrow key answer a question.
-func (e *Escrow) ask(ctx context.Context, q question) (a answer, err error) {
-	node, err := e.opener(e.h.State(), q.Master)
-	if err != nil {
-		return a, err
+// opener is the first of the openers, or why there is none.
+func (e *Escrow) opener(s *cluster.State, master string) (string, error) {
+	if open := e.openers(s, master); len(open) > 0 {
+		return open[0], nil
 	}
+	return "", outOfReach(s, master)
+}
+
+func outOfReach(s *cluster.State, master string) error {
+	m := s.Escrow.Masters[master]
+	nodes := Holders(s, m.Slot, master)
+	if len(nodes) == 0 {
+		return acts.Refuse("no node has the master escrow key %q any more: restore it from a backup", m.Label)
+	}
+	return acts.Refuse("the master escrow key %q cannot be used now: slot %q must be open on %s", m.Label, m.Slot, strings.Join(nodes, " or "))
+}
+
+// ask has the nodes with the master escrow key answer a question, until one can: their HSMs may differ.
+func (e *Escrow) ask(ctx context.Context, q question) (a answer, err error) {
+	s := e.h.State()
+	err = outOfReach(s, q.Master)
+	for _, node := range e.openers(s, q.Master) {
+		if a, err = e.askNode(ctx, node, q); err == nil {
+			break
+		}
+	}
+	return a, err
+}
+
+func (e *Escrow) askNode(ctx context.Context, node string, q question) (a answer, err error) {
 	if node == e.h.Name() {
 		return e.answer(ctx, node, q)
 	}
@@ -104,12 +124,11 @@ func (e *Escrow) Serve(w http.ResponseWriter, r *http.Request) {
 // answer opens a key in the HSM of this node. One that is in escrow is handed on only to the node for which people have approved that.
 func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, err error) {
 	if q.Try != nil {
-		exp, err := e.open(ctx, e.h.State(), q.Master, *q.Try)
+		h, err := e.holding(ctx, e.h.State(), q.Master)
 		if err != nil {
 			return a, err
 		}
-		defer exp.Close()
-		return a, prove(ctx, exp, q.Try.Key)
+		return a, h.test(ctx, *q.Try)
 	}
 	s, act := e.begun(ctx, q.Act)
 	kept, there := s.Escrow.Keys[act.Recovers]
@@ -117,11 +136,20 @@ func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, e
 	if !there || act.Node != to || !ofSlot {
 		return a, errors.New("nobody has approved that this node recovers a key")
 	}
+	h, err := e.holding(ctx, s, kept.Master)
+	if err != nil {
+		return a, err
+	}
+	if !kept.Confirmed() { // else a copy of one key could be listed, approved and handed on as another
+		if err := h.verify(ctx, act.Recovers, kept); err != nil {
+			return a, acts.Refuse("the copy of the key %q cannot be recovered: %v", acts.Clipped(kept.Label), err)
+		}
+	}
 	w, err := read(kept)
 	if err != nil {
 		return a, err
 	}
-	exp, err := e.open(ctx, s, kept.Master, w)
+	exp, err := h.open(ctx, w)
 	if err != nil {
 		return a, err
 	}
@@ -141,41 +169,58 @@ func (e *Escrow) begun(ctx context.Context, id string) (*cluster.State, cluster.
 	return s, s.Acts[id]
 }
 
-// open opens the package key of a key in escrow with the master escrow key on this node's token.
-func (e *Escrow) open(ctx context.Context, s *cluster.State, master string, w wrapped) (*hsm.Export, error) {
+// A holding is a master escrow key on this node's token.
+type holding struct {
+	token   *hsm.Token
+	key     hsm.Key
+	public  []byte
+	cluster string // its id
+}
+
+func (e *Escrow) holding(ctx context.Context, s *cluster.State, master string) (holding, error) {
 	m, there := s.Escrow.Masters[master]
 	if !there {
-		return nil, errors.New("there is no such master escrow key")
+		return holding{}, errors.New("there is no such master escrow key")
 	}
 	token, err := e.around.Slots.Token(m.Slot)
 	if err != nil {
-		return nil, err
+		return holding{}, err
 	}
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
-		return nil, err
+		return holding{}, err
 	}
 	for _, k := range objects.Keys {
 		if keyforms.Fingerprint(k) == master {
-			return token.Rewrap(ctx, hsm.Envelope{Transport: k.Ref, Ephemeral: w.Ephemeral, Context: w.context(s.Cluster.ID, m.Public), PackageKey: w.PackageKey})
+			return holding{token, k, m.Public, s.Cluster.ID}, nil
 		}
 	}
-	return nil, acts.Refuse("the master escrow key %q is not on the token of %s any more", m.Label, e.h.Name())
+	return holding{}, acts.Refuse("the master escrow key %q is not on the token of %s any more", m.Label, e.h.Name())
 }
 
-// prove has a key prove itself as an object of the session, by a challenge that no other node chooses.
-func prove(ctx context.Context, exp *hsm.Export, k syncpkg.Key) error {
-	in, err := keyforms.Incoming(k)
+// open opens the package key of a key in escrow.
+func (h holding) open(ctx context.Context, w wrapped) (*hsm.Export, error) {
+	return h.token.Rewrap(ctx, hsm.Envelope{Transport: h.key.Ref, Ephemeral: w.Ephemeral, Context: w.context(h.cluster, h.public), PackageKey: w.PackageKey})
+}
+
+// test opens a key as an object of the session and has it prove itself, by a challenge that no other node chooses.
+func (h holding) test(ctx context.Context, w wrapped) error {
+	in, err := keyforms.Incoming(w.Key)
 	if err != nil {
 		return err
 	}
+	exp, err := h.open(ctx, w)
+	if err != nil {
+		return err
+	}
+	defer exp.Close()
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
 	tried, err := exp.Try(ctx, challenge, []hsm.Incoming{in})
 	if err != nil {
 		return err
 	}
-	if r := keysync.Judge(k, challenge, tried[0]); r.Result != syncpkg.Imported {
+	if r := keysync.Judge(w.Key, challenge, tried[0]); r.Result != syncpkg.Imported {
 		return errors.New("the copy for escrow failed its test: " + r.Error)
 	}
 	return nil

@@ -40,7 +40,13 @@ func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		if err := e.Prepare(slot, &act); err != nil {
 			return err
 		}
-		return e.h.Acts.Do(ctx, act, func() error { return e.Keep(ctx, act, slot, token, k, kind) })
+		if err := e.h.Acts.Do(ctx, act, func() error { return e.Keep(ctx, act, slot, token, k, kind) }); err != nil {
+			return err
+		}
+		if c := coverage.EscrowCopyOf(e.h.State(), fingerprint).Newest(); c.Failed() {
+			return acts.Refuse("do not rely on escrow for the key %s: its new copy %s", k.Name(), c.Words())
+		}
+		return nil
 	}
 	return acts.Refuse("%s does not have the key: do this on a node that has it", e.h.Name())
 }

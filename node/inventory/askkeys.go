@@ -46,7 +46,8 @@ func (k *Keys) Details(ctx context.Context, slot, fingerprint string) (coverage.
 	if _, err := coverage.HeldIn(s, slot, fingerprint); err != nil {
 		return coverage.KeyDetails{}, err
 	}
-	d := coverage.KeyDetails{KeyCoverage: coverage.OneKey(s, s.Slots[slot], fingerprint, k.seen, k.h.Now()), Beside: []coverage.KeyCert{}, Escrowed: s.Escrow.Keys[fingerprint].Time}
+	d := coverage.KeyDetails{KeyCoverage: coverage.OneKey(s, s.Slots[slot], fingerprint, k.seen, k.h.Now()), Beside: []coverage.KeyCert{}}
+	d.Escrowed, d.EscrowCopy = coverage.InEscrowSince(s, fingerprint), coverage.EscrowCopyOf(s, fingerprint)
 	for _, node := range d.Holders {
 		h := s.Keys[slot][node].Keys[fingerprint]
 		d.Copies = append(d.Copies, coverage.KeyCopy{Node: node, Held: coverage.InWords(h)})

@@ -136,6 +136,7 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	act := acts.Act{Actor: actor, Name: "key.import", Kinds: []string{what},
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), from a file, on node/%s", made.Type, b.names(key.ID), acts.Short(made.Fingerprint), i.h.Name())}
 	if b.Escrow {
+		act.Key = cluster.ActKey{Fingerprint: made.Fingerprint, Label: b.Label}
 		if err := i.Escrow.Prepare(slot, &act); err != nil {
 			return Created{}, err
 		}

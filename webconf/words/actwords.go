@@ -174,6 +174,7 @@ var actWords = map[string]string{
 	"escrow.default":     "Default escrow slot set",
 	"escrow.take":        "Existing key taken into escrow",
 	"escrow.put":         "Key taken into escrow",
+	"escrow.verify":      "Copy in escrow checked",
 	"escrow.drop":        "Key removed from escrow",
 	"escrow.recover":     "Key recovered from escrow",
 }

@@ -13,6 +13,7 @@ var Functions = template.FuncMap{
 	"are":             Are,
 	"hsmMark":         hsmMark,
 	"connectedMark":   connectedMark,
+	"escrowMark":      escrowMark,
 	"list":            And,
 	"duration":        milliseconds,
 	"sentence":        Sentence,

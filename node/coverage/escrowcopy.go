@@ -1,0 +1,119 @@
+package coverage
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+)
+
+// An EscrowCopy says whether the copy of a key in escrow can be relied on.
+type EscrowCopy struct {
+	State   cluster.EscrowVerdict `json:"state"`
+	Node    string                `json:"checked_by,omitempty"` // whose word decides
+	Time    time.Time             `json:"checked,omitzero"`
+	Problem string                `json:"problem,omitempty"`   // why it has failed
+	Needs   string                `json:"waits_for,omitempty"` // what has to happen before it can be verified
+
+	Replacement *EscrowCopy `json:"replacement,omitempty"` // of a failed copy; it takes its place once another node has verified it
+}
+
+// EscrowCopyOf describes the copy of a key in escrow. It is zero where none is listed.
+func EscrowCopyOf(s *cluster.State, fingerprint string) EscrowCopy {
+	e, kept := s.Escrow.Keys[fingerprint]
+	if !kept {
+		return EscrowCopy{}
+	}
+	c := escrowCopy(s, e, s.EscrowVerdict(e))
+	if e, waits := s.Escrow.Replacements[fingerprint]; waits {
+		state := s.EscrowVerdict(e)
+		if state == cluster.EscrowSelfVerified { // not enough for a replacement
+			state = cluster.EscrowUnverified
+		}
+		c.Replacement = new(escrowCopy(s, e, state))
+	}
+	return c
+}
+
+// InEscrowSince is when a key came into escrow; zero unless its copy is verified. A cluster with older programs verifies no copies,
+// and answers as those do.
+func InEscrowSince(s *cluster.State, fingerprint string) time.Time {
+	if e := s.Escrow.Keys[fingerprint]; s.Protocol() < cluster.ProtocolVerified || s.EscrowVerdict(e).Good() {
+		return e.Time
+	}
+	return time.Time{}
+}
+
+func escrowCopy(s *cluster.State, e cluster.Escrowed, state cluster.EscrowVerdict) EscrowCopy {
+	if state == cluster.EscrowUnverified {
+		return EscrowCopy{State: state, Needs: verifierNeeded(s, e)}
+	}
+	for _, node := range slices.Sorted(maps.Keys(e.Checks)) {
+		check := e.Checks[node]
+		if (check.Problem == "") == state.Good() && (state != cluster.EscrowVerified || node != e.Node) {
+			return EscrowCopy{State: state, Node: node, Time: check.Time, Problem: check.Problem}
+		}
+	}
+	return EscrowCopy{State: state}
+}
+
+// verifierNeeded says what has to happen before a copy can be verified.
+func verifierNeeded(s *cluster.State, e cluster.Escrowed) string {
+	master, nodes := s.Escrow.Masters[e.Master], s.EscrowVerifiers(e.Master)
+	if _, said := e.Checks[e.Node]; said || len(nodes) > 1 {
+		nodes = slices.DeleteFunc(nodes, func(node string) bool { return node == e.Node })
+	}
+	nodes = slices.DeleteFunc(nodes, func(node string) bool {
+		opens := s.Slots[master.Slot].Seats[node].Opens
+		return opens != Untested && !slices.Contains(told(opens), hsm.Scheme)
+	})
+	switch {
+	case s.Protocol() < cluster.ProtocolVerified:
+		return "all nodes must be upgraded"
+	case len(nodes) == 0:
+		return fmt.Sprintf("the master escrow key %s must get to another node, whose HSM supports ECDH", master.Label)
+	}
+	return fmt.Sprintf("%s must be online, with slot %s open", strings.Join(nodes, " or "), master.Slot)
+}
+
+// Failed reports whether a node has found the copy to be useless.
+func (c EscrowCopy) Failed() bool { return c.State == cluster.EscrowFailed }
+
+// Newest is the replacement where one waits, and otherwise the copy.
+func (c EscrowCopy) Newest() EscrowCopy {
+	if c.Replacement != nil {
+		return *c.Replacement
+	}
+	return c
+}
+
+// Words continues a sentence that begins with "the copy".
+func (c EscrowCopy) Words() string {
+	var text string
+	switch c.State {
+	case cluster.EscrowVerified:
+		text = "was verified by " + c.Node
+	case cluster.EscrowSelfVerified:
+		text = "was verified only by " + c.Node + ", which created it: no other node has the master escrow key"
+	case cluster.EscrowFailed:
+		text = "failed its check on " + c.Node + ": " + c.Problem
+	default:
+		text = "is not verified yet: " + c.Needs
+	}
+	if c.Replacement != nil {
+		text += ". Its replacement " + c.Replacement.Words()
+	}
+	return text
+}
+
+// Warning is for somebody who has just added a key to escrow; empty where the copy is good, or none is listed.
+func (c EscrowCopy) Warning() string {
+	if c.State == "" || c.State.Good() {
+		return ""
+	}
+	return "Do not rely on escrow for this key yet. Its copy " + c.Words() + "."
+}

@@ -1,0 +1,215 @@
+package escrow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/retry"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/syncpkg"
+)
+
+// How nodes with the master escrow key verify the copies that the cluster has recorded.
+
+const (
+	verifyPause = 50 * time.Millisecond // between two looks at a state that keeps changing
+	verifyRetry = 5 * time.Second       // after a round without a result; it doubles up to verifyMost
+	verifyMost  = time.Minute
+	verifyAgain = time.Hour       // after a failure, which may have been that of the HSM
+	verdictWait = 5 * time.Second // how long an act waits for the verdict on its copy
+)
+
+// A listed copy is one that the cluster has recorded for a key.
+type listed struct {
+	fingerprint string
+	cluster.Escrowed
+}
+
+// Verify checks the copies that this node can open and that no other node has verified, and tells the cluster.
+func (e *Escrow) Verify(ctx context.Context) {
+	tried := map[string]time.Time{} // by digest: when a copy did not pass
+	backoff := verifyRetry
+	for {
+		s, changed := e.h.Cluster.Watch()
+		pause := verifyPause
+		if due := e.due(s, tried); len(due) > 0 {
+			err := e.report(ctx, s, due, tried)
+			if err == nil {
+				backoff = verifyRetry
+				continue
+			}
+			if backoff == verifyRetry && ctx.Err() == nil {
+				e.h.Log.Warn("copies in escrow cannot be verified now", "error", err)
+			}
+			pause, backoff = backoff, min(2*backoff, verifyMost)
+		} else {
+			backoff = verifyRetry
+		}
+		if retry.Sleep(ctx, pause) != nil {
+			return
+		}
+		select {
+		case <-changed:
+		case <-time.After(verifyRetry):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// due returns as many copies as one report takes. The order is random, so that nodes share a long list.
+func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed) {
+	me, open := e.h.Name(), map[string]bool{}
+	for fp, m := range s.Escrow.Masters {
+		if s.Slots[m.Slot].Seats[me].State == cluster.Active && slices.Contains(s.EscrowVerifiers(fp), me) {
+			if _, err := e.around.Slots.Token(m.Slot); err == nil { // after a restart, the state may be out of date
+				open[fp] = true
+			}
+		}
+	}
+	if len(open) == 0 || s.Protocol() < cluster.ProtocolVerified || !e.h.Cluster.Status().Quorum {
+		return nil
+	}
+	for digest, at := range tried {
+		if time.Since(at) > verifyAgain {
+			delete(tried, digest)
+		}
+	}
+	for _, copies := range []map[string]cluster.Escrowed{s.Escrow.Keys, s.Escrow.Replacements} {
+		for fp, c := range copies {
+			said, checked := c.Checks[me]
+			if !open[c.Master] || c.Confirmed() || checked && said.Problem == "" || !tried[c.Digest()].IsZero() {
+				continue
+			}
+			if due = append(due, listed{fp, c}); len(due) == cluster.MaxEscrowResults {
+				return due
+			}
+		}
+	}
+	return due
+}
+
+// report checks some copies, and tells the cluster what is new. The error is about those on which this node cannot decide now.
+func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listed, tried map[string]time.Time) (undecided error) {
+	var results []cluster.EscrowResult
+	held, broken := map[string]holding{}, map[string]bool{} // by master escrow key
+	for _, c := range due {
+		if broken[c.Master] {
+			continue
+		}
+		var problem string
+		var err error
+		h, found := held[c.Master]
+		if !found {
+			h, err = e.holding(ctx, s, c.Master)
+		}
+		if err == nil {
+			held[c.Master] = h
+			problem, err = h.judge(ctx, c)
+		}
+		switch _, said := c.Checks[e.h.Name()]; {
+		case err != nil:
+			broken[c.Master], undecided = true, err
+		case said && problem != "":
+			tried[c.Digest()] = time.Now()
+		default:
+			results = append(results, cluster.EscrowResult{Key: c.fingerprint, Copy: c.Digest(), Problem: problem})
+		}
+	}
+	if len(results) == 0 {
+		return undecided
+	}
+	if _, err := e.h.Cluster.Apply(ctx, &cluster.ReportEscrowed{Results: results}, e.h.Self()); err != nil {
+		return err
+	}
+	for _, r := range results {
+		if r.Problem != "" {
+			tried[r.Copy] = time.Now()
+		}
+	}
+	return undecided
+}
+
+// judge returns what is wrong with a copy, if anything. Modules report a bad copy and their own trouble alike, so a copy has failed only
+// if it fails twice, and the HSM opens a new sample both in between and afterwards. Otherwise the error says why nothing is known.
+func (h holding) judge(ctx context.Context, c listed) (problem string, err error) {
+	for range 2 {
+		wrong := h.verify(ctx, c.fingerprint, c.Escrowed)
+		if wrong == nil {
+			return "", nil
+		}
+		if err := tryMaster(ctx, h.token, h.key, h.public); err != nil {
+			return "", err
+		}
+		problem = acts.Line(wrong.Error())
+	}
+	return problem, nil
+}
+
+// verify proves that a recorded copy is the key that it is listed as.
+func (h holding) verify(ctx context.Context, fingerprint string, c cluster.Escrowed) error {
+	w, err := read(c)
+	switch {
+	case err != nil:
+		return errors.New("it is not an encrypted key")
+	case w.Key.Fingerprint() != fingerprint:
+		return fmt.Errorf("it is a copy of another key (fingerprint %s)", acts.Short(w.Key.Fingerprint()))
+	case w.Source != c.Node || w.Slot != c.Slot: // the copy does not open with other names than its own
+		return fmt.Errorf("it is from slot %q of %s, not from where it is listed", acts.Clipped(w.Slot), acts.Clipped(w.Source))
+	case !called(c.Label, w.Key):
+		return fmt.Errorf("the key in it has another label: %q", acts.Clipped(keyforms.Label(w.Key)))
+	case !serves(c.Use, w.Key):
+		return fmt.Errorf("it is listed for the purpose %q, but its certificate is for %q", c.Use, purposeOf(w.Key))
+	}
+	err = h.test(ctx, w)
+	if errors.Is(err, hsm.BadWrapped) {
+		return errors.New("the master escrow key does not open it")
+	}
+	return err
+}
+
+// called reports whether label can have given a key that name.
+func called(name string, k syncpkg.Key) bool {
+	if k.Label != "" {
+		return name == k.Label
+	}
+	return name == k.Fingerprint()[:16] || slices.ContainsFunc(k.Certificates, func(c syncpkg.Certificate) bool { return c.Label == name })
+}
+
+// purposeOf is what the certificates in a copy say that its key is for; empty where it is no CA or OCSP responder key by them.
+func purposeOf(k syncpkg.Key) string {
+	in, err := keyforms.Incoming(k)
+	if err != nil { // it fails its test
+		return ""
+	}
+	return keyforms.KindOf(in.Key, in.Certificates)
+}
+
+// serves reports whether a purpose fits a key. It may be stricter than the certificates say: the key may have another one on another node.
+func serves(use string, k syncpkg.Key) bool {
+	purpose := purposeOf(k)
+	return purpose == "" || use == purpose || use == cluster.UseCA
+}
+
+// awaitVerdict waits a moment for the verdict on the newest copy of a key, as long as a node that can give it is within reach.
+func (e *Escrow) awaitVerdict(ctx context.Context, fingerprint string) {
+	acts.AwaitState(ctx, e.h.Cluster, verdictWait, func(s *cluster.State) bool {
+		c, replaces := s.Escrow.Replacements[fingerprint]
+		if !replaces {
+			c = s.Escrow.Keys[fingerprint]
+		}
+		if s.Protocol() < cluster.ProtocolVerified || s.EscrowVerdict(c) != cluster.EscrowUnverified {
+			return true
+		}
+		return !slices.ContainsFunc(e.openers(s, c.Master), func(node string) bool {
+			_, said := c.Checks[node]
+			return !said && slices.Contains(s.EscrowVerifiers(c.Master), node)
+		})
+	})
+}
