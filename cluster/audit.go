@@ -188,7 +188,7 @@ func (c *BeginAct) validate() error {
 	}
 	return check(checkToken("act id", c.ID), checkToken("act", c.Act), checkRange("number of keys", len(c.Keys.Items()), 0, MaxActKeys), checkText("whole detail", c.Whole, maxApprovalData), checkOneOf("mode", c.Mode, "", Generated, Manual, Shared),
 		checkText("module name", c.Module, 64), checkText("token serial", c.Token, maxSerial), checkOrigins(c.From),
-		checkBlob("new label", c.Renamed.Label, maxKeyLabel), checkBlob("new ID", c.Renamed.ID, maxText), checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
+		checkBlob("new label", c.Renamed.Label, maxKeyLabel), checkBlob("new ID", c.Renamed.ID, maxKeyID), checkLine("object", c.Object, maxText), checkText("detail", c.Detail, maxText))
 }
 
 // allowed asks for the same right in the slot whose key signs. It refuses to recover a key where that cannot be approved, and to remove one

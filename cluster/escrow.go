@@ -414,6 +414,13 @@ func (s *State) recovered(p *Package, m Meta) error {
 		return refuse("not-in-escrow", clip(act.Recovers))
 	}
 	p.Backup = &FromBackup{ID: act.ID, Node: e.Node, Made: e.Time, Escrow: true, Level: s.levelOf(e)}
+	use := heldUse(e.Use) // a certificate may have made it a CA key since
+	for _, slot := range s.allSlots() {
+		use = stricterUse(use, s.useIn(slot, act.Recovers))
+	}
+	if use != "" && s.Protocol() >= protocolAccess {
+		p.Backup.Uses = map[string]string{act.Recovers: use}
+	}
 	if _, ordered := s.Destruction(p.Slot, act.Recovers); ordered {
 		p.Backup.Destroyed = p.Keys
 	}

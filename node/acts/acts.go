@@ -40,6 +40,8 @@ type Act struct {
 	Signer string         // slot with whose CA key it signs, where that is not the key itself
 	Escrow string         // fingerprint of the master escrow key for which it wraps a key
 
+	Renamed cluster.KeyNames // that a key gets
+
 	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
 	Outcome    string // what the record of its success says; unlike Detail, approvals do not cover it
 }
@@ -74,7 +76,7 @@ func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *clust
 
 // Begin is the first record of an act.
 func (a Act) Begin(id string) *cluster.BeginAct {
-	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(), Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow}
+	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(), Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed}
 	if a.Key.Fingerprint != "" {
 		begin.Keys = cluster.ListOf(a.Key)
 	}

@@ -47,7 +47,7 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 		return nil, err
 	}
 	begin := acts.Act{Actor: actor, Permission: cluster.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
-		Detail: fmt.Sprintf("key %q (fingerprint %s) from escrow, to node/%s", kept.Label, acts.Short(fp), e.h.Name())}.Begin("")
+		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s", kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin("")
 	begin.Keys, begin.Nodes = cluster.ListOf(cluster.ActKey{Fingerprint: fp, Label: kept.Label}), cluster.ListOf(e.h.Name())
 	var digest string
 	err = e.h.Acts.DoAs(ctx, actor, begin, func() error {
@@ -104,7 +104,7 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, kept cluster.Escrow
 	}
 	now := e.h.Now().UTC()
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: e.h.State().Cluster.ID, Source: me, Slot: slot, Created: now, Expires: now.Add(e.around.Life())}
-	e.around.Slots.Intend(w.Key.Fingerprint(), kept.Use)
+	e.around.Slots.Intend(w.Key.Fingerprint(), keyforms.StrictestKind(e.h.State(), w.Key.Fingerprint(), kept.Use))
 	a, err := e.ask(ctx, question{Master: kept.Master, Act: act, Package: h.ID, Transport: transport})
 	if err != nil {
 		return "", err

@@ -306,23 +306,37 @@ func (k *Keys) Intend(fingerprint, kind string) {
 
 // meant adds what a key is for, as the cluster knows or somebody has just said, if it has no certificate or an undecided one.
 func (k *Keys) meant(s *cluster.State, label string, h cluster.Held, undecided bool) cluster.Held {
-	if h.Certificates > 0 && (!undecided || h.Use != "") || h.Class != cluster.PrivateKey {
+	if h.Class != cluster.PrivateKey {
 		return h
 	}
-	k.mu.Lock()
-	kind, said := k.intended[h.Fingerprint]
-	k.mu.Unlock()
 	known, listed := s.Keys[label][k.h.Name()].Keys[h.Fingerprint]
-	switch {
-	case !said && listed:
-		kind = known.Use
-	case !said:
-		kind = s.KeyKind(label, h.Fingerprint)
+	if h.Certificates > 0 && (!undecided || h.Use != "") {
+		// A key can come back with a certificate from before it was a CA key. Then only another certificate changes its purpose.
+		switch {
+		case listed && known.Certs == h.Certs:
+			h.Use = keyforms.Stricter(h.Use, known.Use)
+		case !listed && !heldIn(s.Keys[label], h.Fingerprint):
+			h.Use = keyforms.Stricter(h.Use, s.KeyKind(label, h.Fingerprint))
+		}
+		return h
 	}
-	if h.Use = kind; kind == cluster.UseOther || kind == cluster.UseEscrow {
-		h.Use = ""
+	if !listed {
+		known.Use = s.KeyKind(label, h.Fingerprint)
 	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	h.Use = keyforms.Stricter(keyforms.Stricter("", known.Use), k.intended[h.Fingerprint])
 	return h
+}
+
+// heldIn reports whether some node has a key.
+func heldIn(held map[string]cluster.Inventory, fingerprint string) bool {
+	for _, inv := range held {
+		if _, has := inv.Keys[fingerprint]; has {
+			return true
+		}
+	}
+	return false
 }
 
 // Obstruct remembers that a token did not give out a key, so that other nodes send it.

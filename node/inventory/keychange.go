@@ -63,7 +63,7 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	if err := k.slots.MayRename(ctx, slot); err != nil {
 		return err
 	}
-	rename := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
+	rename := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.rename", Object: "slot/" + slot, Renamed: cluster.KeyNames{Label: n.Label, ID: n.ID},
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
 	return k.changeOne(ctx, slot, rename, fingerprint, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		if len(keys) > 1 {

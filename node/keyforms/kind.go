@@ -52,6 +52,25 @@ func Undecided(o hsm.Objects) map[string]bool {
 // basicConstraints is the identifier of that extension in DER.
 var basicConstraints = []byte{6, 3, 0x55, 0x1d, 0x13}
 
+// Stricter chooses between two purposes of a key: a CA before an OCSP responder, and that before any other.
+func Stricter(a, b string) string {
+	if b == cluster.UseCA || b == cluster.UseOCSP && a != cluster.UseCA {
+		return b
+	}
+	return a
+}
+
+// StrictestKind is Stricter for the purpose that a copy of a key says, and those that it has in current and removed slots.
+func StrictestKind(s *cluster.State, fingerprint, kind string) string {
+	for label := range s.Slots {
+		kind = Stricter(kind, s.KeyKind(label, fingerprint))
+	}
+	for _, slot := range s.Removed {
+		kind = Stricter(kind, slot.Former.Keys[fingerprint].Use)
+	}
+	return kind
+}
+
 // Kinds are what the keys of a package are for: by their certificates in it, and otherwise as the cluster knows.
 func Kinds(s *cluster.State, slot string, keys []syncpkg.Key) []string {
 	found := map[string]bool{}

@@ -45,6 +45,9 @@ func (p purposes) add(slot Slot, pkg *syncpkg.Package) error {
 				kind = was
 			}
 		}
+		if kind != cluster.UseEscrow && k.Action != keysync.ActionSkip { // it may have become a CA key since, in a slot that was removed
+			kind = keyforms.StrictestKind(p.now, k.Key.Fingerprint, kind)
+		}
 		slot.Keys[i].Use = kind
 	}
 	return nil

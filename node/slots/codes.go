@@ -41,9 +41,10 @@ type seatRecord struct {
 	Heard     time.Time // when such a node last did so, as far as this one knew when it last opened the token
 
 	By       cluster.Actor
-	Told     bool   // the cluster knows
-	Sync     string // how keys travel in the slot, if it is made by this seat; until the cluster knows
-	Receiver string // signed statement of the keys that receive packages
+	From     []string `json:",omitempty"` // IDs of the slots that the token and its keys came from: see origins.go
+	Told     bool     // the cluster knows
+	Sync     string   // how keys travel in the slot, if it is made by this seat; until the cluster knows
+	Receiver string   // signed statement of the keys that receive packages
 	cluster.Wrapping
 	MinCode int
 	MaxCode int

@@ -22,6 +22,14 @@ func ModeOf(mode string, f cluster.CodeFacts) string {
 	return mode
 }
 
+// clusterMode is the reverse of ModeOf.
+func clusterMode(mode string) (_ string, kept bool) {
+	if mode == Kept {
+		return cluster.Manual, true
+	}
+	return mode, false
+}
+
 // keeps reports whether the node keeps a code that people know.
 func (r *seatRecord) keeps() bool { return r.Mode == cluster.Manual && r.Code != nil }
 
@@ -37,7 +45,7 @@ func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, cod
 	case len(code) == 0:
 		return acts.Refuse("enter the current code of slot %q", rec.Slot)
 	}
-	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + rec.Slot, Detail: "to " + Kept + ", node " + s.h.Name()}, func() error {
+	return s.switchMode(ctx, actor, rec.Slot, Kept, "", func() error {
 		mod, err := s.around.Module(rec.Module)
 		if err != nil {
 			return err

@@ -35,6 +35,8 @@ type Leaving struct {
 	Same []string `json:"same_token,omitempty"` // other nodes that see the token, and go on using it
 
 	BackedUp []backedup.Fallback `json:"backed_up,omitempty"` // what brings back the keys in Alone
+
+	Remembered []string `json:"remembered,omitempty"` // guards that apply again if the token or its keys come back
 }
 
 // Leaving tells what ends with a slot when it is removed from this node.
@@ -53,7 +55,7 @@ func leavingOf(state *cluster.State, me string, rec seatRecord) Leaving {
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true, Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
 	same := coverage.SameTokens(slot)
-	l.Same = same.Others(me)
+	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, rec.Slot)
 	for name := range slot.Seats {
 		l.Last = l.Last && name == me
 	}

@@ -1,10 +1,12 @@
 package slots
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -107,16 +109,24 @@ func (s *recordStore) forgetLeft(r seatRecord) error {
 	return nil
 }
 
-// leftIn are the tokens that this node has left in a slot.
+// leftIn are the tokens that this node has left in a slot, always in the same order.
 func (s *recordStore) leftIn(label string) (list []seatRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range s.left {
-		if r.Slot == label {
+	for _, token := range slices.Sorted(maps.Keys(s.left)) {
+		if r := s.left[token]; r.Slot == label {
 			list = append(list, r)
 		}
 	}
 	return list
+}
+
+// leftBy returns the label of the slot from which the node has kept the code of a token.
+func (s *recordStore) leftBy(module, serial string) (label string, kept bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.left[(&seatRecord{Module: module, Serial: serial}).token()]
+	return r.Slot, r.usable()
 }
 
 // untold are the tokens that this node has left, and the cluster does not know it.
@@ -176,28 +186,40 @@ func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept
 	if n.Serial != "" && len(n.Code) > 0 { // people know another one
 		return kept, false, nil
 	}
-	i := slices.IndexFunc(s.leftIn(n.Label), func(r seatRecord) bool {
-		return r.Module == mod.Name() && r.usable() && (n.Serial == "" || n.Serial == r.Serial)
-	})
-	if i < 0 {
-		return kept, false, nil
+	for _, r := range s.leftIn(n.Label) {
+		if r.Module != mod.Name() || !r.usable() || n.Serial != "" && n.Serial != r.Serial {
+			continue
+		}
+		info, err := mod.Info(ctx)
+		if err != nil {
+			return kept, false, err
+		}
+		switch _, err := info.Find(r.Serial, cmp.Or(r.Label, r.Slot)); {
+		case err == nil:
+			return r, true, nil
+		case !errors.Is(err, hsm.NoToken):
+			return kept, false, acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
+		}
 	}
-	kept = s.leftIn(n.Label)[i]
-	info, err := mod.Info(ctx)
-	if err != nil {
-		return kept, false, err
-	}
-	switch _, err := info.Find(kept.Serial, n.Label); {
-	case errors.Is(err, hsm.NoToken):
-		return kept, false, nil
-	case err != nil:
-		return kept, false, acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
+	return kept, false, nil
+}
+
+// protocolMemory is the first protocol in which the cluster remembers tokens, and decides who may take one back in another mode.
+const protocolMemory = 4
+
+// checkTakeBack refuses to give people the code of a token that only this node can open, unless the actor could also switch its mode.
+func (s *Slots) checkTakeBack(actor cluster.Actor, kept seatRecord, n NewSlot) error {
+	state, me := s.h.State(), s.h.Name()
+	switch {
 	case n.Mode == cluster.Generated:
-		return kept, true, nil
+		return nil
 	case n.Serial != "":
-		return kept, false, acts.Refuse("only node %s knows the code of token %s, from its earlier slot: leave out the serial number, and choose a new code", s.h.Name(), n.Serial)
+		return acts.Refuse("only node %s knows the code of token %s, from its earlier slot: leave out the serial number, or choose generated mode", me, n.Serial)
+	case state.Protocol() >= protocolMemory:
+	case cluster.Authorize(state, actor, me, cluster.MayManageCodes, n.Label) != nil, state.CoveredAct("slot.set-mode"), state.CoveredAct("slot.change-code"):
+		return acts.Refuse("only node %s knows the code of token %s, which slot %q had before: create the slot in generated mode. A security officer can then switch it to %s mode", me, kept.Serial, n.Label, n.Mode)
 	}
-	return kept, true, tokens.CheckCode(n.Code, kept.MinCode, kept.MaxCode)
+	return tokens.CheckCode(n.Code, kept.MinCode, kept.MaxCode)
 }
 
 // takeBack gives a slot the token that it had on this node, with the code that the node has kept.
@@ -208,7 +230,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 		return err
 	}
 	defer clear(code)
-	rec.Serial, rec.Label, rec.Mode, rec.Code, rec.CodeSince = kept.Serial, kept.Label, cluster.Generated, sealed, kept.CodeSince
+	rec.Label, rec.Mode, rec.Code, rec.CodeSince = kept.Label, cluster.Generated, sealed, kept.CodeSince
 	if err := s.admit(ctx, token, &rec, n); err != nil {
 		return err
 	}

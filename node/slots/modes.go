@@ -83,14 +83,13 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 	case mode == Kept:
 		return s.setKept(ctx, actor, t, old)
 	case mode == cluster.Manual && rec.keeps() && len(code) == 0: // people know the code already
-		return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label, Detail: "to " + mode + ", node " + s.h.Name()},
-			func() error {
-				err := s.setStored(t, nil)
-				if err == nil {
-					s.report(ctx, t)
-				}
-				return err
-			})
+		return s.switchMode(ctx, actor, label, mode, "", func() error {
+			err := s.setStored(t, nil)
+			if err == nil {
+				s.report(ctx, t)
+			}
+			return err
+		})
 	}
 	if rec.Mode == cluster.Shared && len(old) == 0 {
 		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. If another program has changed the code of the token, enter its current code", label)
@@ -114,12 +113,21 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 	if err := s.changesCode(rec); err != nil {
 		return err
 	}
-	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label, Detail: "to " + mode + ", node " + s.h.Name()}, func() error {
+	return s.switchMode(ctx, actor, label, mode, "", func() error {
 		if mode == cluster.Generated {
 			return s.toGenerated(ctx, t, old)
 		}
 		return s.toManual(ctx, t, old, code)
 	})
+}
+
+// switchMode runs f as the act that gives the token of a slot another mode. more is added to its detail.
+func (s *changer) switchMode(ctx context.Context, actor cluster.Actor, label, mode, more string, f func() error) error {
+	begin := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label, Detail: "to " + mode + ", node " + s.h.Name() + more}.Begin("")
+	if s.h.State().Protocol() >= protocolMemory { // the field is older, but approvals of older programs do not cover it
+		begin.Mode, begin.Kept = clusterMode(mode)
+	}
+	return s.h.Acts.DoAs(ctx, actor, begin, f)
 }
 
 // toGenerated stores a new code as pending, gives it to the token, and then counts it as the code. The

@@ -20,12 +20,12 @@ import (
 // NewSlot says which slot to create on this node.
 type NewSlot struct {
 	Label  string `json:"label"`
-	Module string `json:"module,omitempty"` // when empty: that of the lost token after a restore, or the first one
+	Module string `json:"module,omitempty"` // when empty: that of the token that comes back or was lost in a restore, or the first one
 	Mode   string `json:"mode"`
 	Code   []byte `json:"code,omitempty"`   // manual mode
 	Serial string `json:"serial,omitempty"` // take this token, which is there already and has that code, instead of a new one
 	// Sync is how keys travel, where this creates the slot: see UsualSync. Empty: by hand; where a token without keys is taken,
-	// as usual.
+	// as usual; where a token or its keys come back, as in their earlier slot.
 	Sync string `json:"sync,omitempty"`
 
 	// What has to be confirmed, where it is so: see Unconfirmed.
@@ -84,16 +84,13 @@ func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 	if err := s.isFree(n.Label); err != nil {
 		return err
 	}
-	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n.Label)))
+	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
 	if err != nil {
 		return acts.Refusing(err)
 	}
 	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: actor, Sync: n.Sync}
 	if err := cluster.CheckLabel(n.Label); err != nil {
 		return acts.Refusing(err)
-	}
-	if err := s.checkSync(n); err != nil {
-		return err
 	}
 	if err := s.noticeDeleted(ctx, mod, actor, n.Label); err != nil {
 		return err
@@ -103,38 +100,64 @@ func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 		return err
 	}
 	if back { // nobody else knows its code
-		n.Serial, rec.MinCode, rec.MaxCode = "", kept.MinCode, kept.MaxCode
+		if err := s.checkTakeBack(actor, kept, n); err != nil {
+			return err
+		}
+		n.Serial, rec.Serial, rec.MinCode, rec.MaxCode = "", kept.Serial, kept.MinCode, kept.MaxCode
 	} else if err := s.limits(ctx, mod, &rec, n); err != nil {
 		return err
 	}
-	if err := s.checkCustody(n); err != nil {
+	if err := s.checkGuards(ctx, mod, rec, n, back); err != nil {
 		return err
 	}
-	if n.Serial != "" && n.Mode == cluster.Generated {
-		if err := mayChangeCode(ctx, mod); err != nil {
-			return err
-		}
-		if _, err := tokens.CodeSize(rec.MinCode, rec.MaxCode); err != nil {
-			return err
-		}
+	create := creation(rec, back)
+	switch {
+	case back:
+		return s.take(ctx, create, rec, n, func(rec seatRecord) error { return s.takeBack(ctx, mod, kept, rec, n) })
+	case n.Serial != "":
+		return s.take(ctx, create, rec, n, func(rec seatRecord) error { return s.adopt(ctx, mod, rec, n) })
 	}
-	detail := "mode " + n.Mode + ", module " + rec.Module
-	if n.Serial != "" {
-		detail += ", token " + n.Serial
+	return s.h.Acts.DoAs(ctx, actor, create, func() error { return s.initialize(ctx, mod, rec, n.Code) })
+}
+
+// creation is the act that creates a seat. back says that only the node knows the code of its token.
+func creation(rec seatRecord, back bool) *cluster.BeginAct {
+	detail := "mode " + rec.Mode + ", module " + rec.Module
+	if rec.Serial != "" {
+		detail += ", token " + rec.Serial
 	}
-	create := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "slot.create", Object: "slot/" + n.Label, Detail: detail}.Begin("")
-	if create.Mode = n.Mode; n.Mode == Kept { // policies ask who will have the code
-		create.Mode = cluster.Manual
+	if back {
+		detail += ", whose code only the node has kept"
 	}
-	return s.h.Acts.DoAs(ctx, actor, create, func() error {
-		switch {
-		case back:
-			return s.takeBack(ctx, mod, kept, rec, n)
-		case n.Serial != "":
-			return s.adopt(ctx, mod, rec, n)
-		}
-		return s.initialize(ctx, mod, rec, n.Code)
-	})
+	create := acts.Act{Actor: rec.By, Permission: cluster.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
+	create.Mode, create.Kept = clusterMode(rec.Mode)
+	create.Module, create.Token, create.Reclaims = rec.Module, rec.Serial, back
+	return create
+}
+
+// checkGuards refuses a mode or a way for keys to travel that a new seat cannot have, or not without a confirmation.
+func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot, back bool) error {
+	r := returnOf(s.h.State(), s.h.Name(), NewSlot{Label: rec.Slot, Module: rec.Module, Serial: rec.Serial}, back)
+	if err := s.checkSync(n, r.Sync); err != nil {
+		return err
+	}
+	if err := s.checkCustody(n, back || n.Mode == Kept && wasKept(s.h.State(), rec)); err != nil {
+		return err
+	}
+	if n.Serial == "" || n.Mode != cluster.Generated {
+		return nil
+	}
+	if err := mayChangeCode(ctx, mod); err != nil {
+		return err
+	}
+	_, err := tokens.CodeSize(rec.MinCode, rec.MaxCode)
+	return err
+}
+
+// wasKept reports whether the token of a new seat was last in that slot, in kept mode.
+func wasKept(s *cluster.State, rec seatRecord) bool {
+	slot, token, _ := lastSlotOf(s, "", NewSlot{Label: rec.Slot, Module: rec.Module, Serial: rec.Serial})
+	return slot.Label == rec.Slot && token.Kept
 }
 
 // isFree refuses a label that this node has a slot for, or may have.
@@ -157,7 +180,8 @@ func (s *Slots) isFree(label string) error {
 
 // checkCustody refuses to let this node alone hold a code that people have, or guard elsewhere, unless the author has
 // confirmed that. Where others have to approve another holder, they are asked by the switch of the mode, which comes later.
-func (s *Slots) checkCustody(n NewSlot) error {
+// same says that the token comes back with the mode and the code that it had, so there is no switch to ask about.
+func (s *Slots) checkCustody(n NewSlot, same bool) error {
 	if n.Mode == cluster.Manual {
 		return nil
 	}
@@ -167,7 +191,7 @@ func (s *Slots) checkCustody(n NewSlot) error {
 	if n.Serial == "" && len(guards) == 0 && !v.Guarded() {
 		return nil
 	}
-	if state.CoveredAct("slot.set-mode") || n.Serial != "" && n.Mode == cluster.Generated && state.CoveredAct("slot.change-code") {
+	if !same && (state.CoveredAct("slot.set-mode") || n.Serial != "" && n.Mode == cluster.Generated && state.CoveredAct("slot.change-code")) {
 		return acts.Refuse("a policy requires approval for who has the code of a slot: create slot %q in manual mode, then request %s mode", n.Label, n.Mode)
 	}
 	var u acts.Unconfirmed
@@ -234,11 +258,16 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 // has said so. A token that is not taken is closed again.
 func (s *Slots) admit(ctx context.Context, token *hsm.Token, rec *seatRecord, n NewSlot) error {
 	objects, err := token.Objects(ctx, 0, true)
+	var prints []string
 	if err == nil {
-		err = s.checkTravel(rec, n, keyforms.Held(objects, s.h.State().Protocol()))
+		prints = s.see(*rec, keyforms.Held(objects, s.h.State().Protocol()))
+		err = cmp.Or(s.checkTravel(*rec, n, prints, true), s.checkOrigins(*rec, prints))
 	}
 	if err != nil {
 		return errors.Join(err, token.Logout(context.WithoutCancel(ctx)))
+	}
+	if rec.Sync == "" && len(prints) == 0 && len(rec.From) == 0 {
+		rec.Sync = UsualSync(s.h.State(), rec.Slot)
 	}
 	return nil
 }
@@ -260,25 +289,23 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 	return len(objects.Keys)
 }
 
-// checkTravel decides how the keys of a token travel that makes a slot. Where the slot is there already, and they would leave
-// at once, the author has to know that.
-func (s *Slots) checkTravel(rec *seatRecord, n NewSlot, keys map[string]cluster.Held) error {
-	state, me := s.h.State(), s.h.Name()
-	if _, there := state.Slots[rec.Slot]; !there {
-		if rec.Sync == "" && len(keys) == 0 {
-			rec.Sync = UsualSync(state, rec.Slot)
-		}
-		return nil
-	}
-	to := GoAtOnce(state, rec.Slot, me, rec.Serial)
+// checkTravel refuses a token whose keys would leave at once, unless the author knows that. seen says whether prints are those of its
+// keys; otherwise it may have any.
+func (s *Slots) checkTravel(rec seatRecord, n NewSlot, prints []string, seen bool) error {
+	state := s.h.State()
+	to := GoAtOnce(state, rec.Slot, s.h.Name(), rec.Serial)
 	held, going := state.Keys[rec.Slot], 0
-	for fp := range keys {
+	for _, fp := range prints {
 		if slices.ContainsFunc(to, func(name string) bool { _, has := held[name].Keys[fp]; return !has }) {
 			going++
 		}
 	}
+	which := acts.Plural(going, "key")
+	if !seen {
+		which, going = "any keys", len(to)
+	}
 	var u acts.Unconfirmed
-	u.Unless(n.SendKeys || going == 0, "send_keys", fmt.Sprintf("Keys of slot %s are synchronized automatically: %s of this token would be copied to %s at once. To release them one by one, set the policy of the slot to %q first", rec.Slot, acts.Plural(going, "key"), coverage.ListOf(to), cluster.OnApproval))
+	u.Unless(n.SendKeys || going == 0, "send_keys", fmt.Sprintf("Keys of slot %s are synchronized automatically: %s of this token would be copied to %s at once. To release them one by one, set the policy of the slot to %q first", rec.Slot, which, coverage.ListOf(to), cluster.OnApproval))
 	return u.Refusal()
 }
 
@@ -316,8 +343,9 @@ func UsualSync(s *cluster.State, label string) string {
 	return cluster.Automatic
 }
 
-// checkSync refuses a choice of how keys travel that the new seat would not make true.
-func (s *Slots) checkSync(n NewSlot) error {
+// checkSync refuses a choice of how keys travel that the new seat would not make true. remembered is the policy of a removed slot that
+// comes back.
+func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 	switch n.Sync {
 	case "":
 		return nil
@@ -330,7 +358,12 @@ func (s *Slots) checkSync(n NewSlot) error {
 	switch is := cmp.Or(slot.Sync.Mode, cluster.ByHand); {
 	case there && is != n.Sync:
 		return acts.Refuse("slot %q already exists on other nodes, and the policy of its keys is %q: create it here without a policy, then change that for all nodes", n.Label, is)
-	case !there && n.Sync != cluster.ByHand && state.GuardsTravel():
+	case there || !state.GuardsTravel():
+	case remembered != nil:
+		if was := cmp.Or(remembered.Mode, cluster.ByHand); was != n.Sync {
+			return acts.Refuse("slot %q comes back with the policy %q for its keys, and changing that requires approval: create it without a policy, then request another one", n.Label, was)
+		}
+	case n.Sync != cluster.ByHand:
 		return acts.Refuse("a policy requires approval for automatic synchronization: create the slot with %q, then request another way", cluster.ByHand)
 	}
 	return nil

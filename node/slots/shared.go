@@ -163,8 +163,7 @@ func (s *sharer) LeaveShared(ctx context.Context, actor cluster.Actor, label str
 		return err
 	}
 	defer clear(old)
-	detail := fmt.Sprintf("to %s, node %s, by %d custodians", mode, s.h.Name(), custodians)
-	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label, Detail: detail}, func() error {
+	return s.switchMode(ctx, actor, label, mode, fmt.Sprintf(", by %d custodians", custodians), func() error {
 		if mode == cluster.Generated {
 			return s.toGenerated(ctx, t, old)
 		}

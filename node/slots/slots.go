@@ -44,6 +44,7 @@ type (
 		seats      map[string]*seat                // by slot label
 		unfinished []seatRecord                    // nobody knows whether their tokens were made
 		same       map[string]coverage.KnownTokens // by slot label
+		seen       map[string][]string             // by token that is in no slot: see seenOn
 	}
 
 	// A reporter tells the cluster.
@@ -90,6 +91,7 @@ type seat struct {
 func New(h *acts.Host, around Around) *Slots {
 	s := &Slots{}
 	s.h, s.sealer, s.around, s.wake, s.seats = h, around.Sealer, around, make(chan struct{}, 1), map[string]*seat{}
+	s.seen = map[string][]string{}
 	records, err := store.All[seatRecord](h.Store, store.Seats)
 	if err != nil {
 		h.Log.Error("the slots of this node cannot be read", "error", err)
@@ -324,6 +326,9 @@ func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n 
 		}
 		rec.Serial, rec.Label, rec.MinCode, rec.MaxCode = t.Serial, t.Label, t.MinCode, t.MaxCode
 		if len(n.Code) == 0 {
+			if label, kept := s.leftBy(mod.Name(), t.Serial); kept {
+				return acts.Refuse("only node %s knows the code of token %s, from the removed slot %q: create the slot with that label", s.h.Name(), t.Serial, label)
+			}
 			return acts.Refuse("the token %q already exists: enter its code to use it", n.Label)
 		}
 		if maker := hsm.MakerOf(info); !maker.Takes(n.Code) {
@@ -388,6 +393,7 @@ func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code
 	t := &seat{rec: rec, state: cluster.Down, reason: waitingReason(rec), since: time.Now()}
 	s.mu.Lock()
 	s.seats[rec.Slot] = t
+	delete(s.seen, rec.token())
 	s.mu.Unlock()
 	s.h.Fault("slot: stored")
 	t.changing.Lock()
@@ -408,7 +414,11 @@ func (s *reporter) tell(ctx context.Context, t *seat) error {
 	s.mu.Lock()
 	rec, state, reason := t.rec, t.state, t.reason
 	s.mu.Unlock()
+	if rec.Told { // and yet the cluster does not list it: it was taken out of its slot without this node
+		rec.From = origins(s.h.State(), rec, nil)
+	}
 	put := &cluster.PutSeat{Slot: rec.Slot, Sync: rec.Sync, Seat: cluster.Seat{
+		From:   cluster.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next, CodeFacts: s.facts(rec), Wrapping: s.told(rec), Software: s.software(rec.Module),
 	}}
@@ -420,7 +430,7 @@ func (s *reporter) tell(ctx context.Context, t *seat) error {
 	if err != nil {
 		return err
 	}
-	return s.update(t, func() { t.rec.Told, t.rec.Sync = true, "" })
+	return s.update(t, func() { t.rec.Told, t.rec.Sync, t.rec.From = true, "", nil })
 }
 
 // update changes a seat and stores its record.

@@ -23,9 +23,15 @@ func ProposedMode(slot cluster.Slot, node string, taken bool) string {
 	return UsualMode(slot.Seats, taken)
 }
 
-// formerModule is the module of the lost token whose place this node's takes, if this node has one of that name.
-func (s *Slots) formerModule(label string) string {
-	v, _ := s.h.State().Slots[label].Vacancy(s.h.Name())
+// formerModule is the module of the token whose code this node has kept for a slot, or of the lost one whose place it takes, if this
+// node has a module of that name.
+func (s *Slots) formerModule(n NewSlot) string {
+	v, _ := s.h.State().Slots[n.Label].Vacancy(s.h.Name())
+	for _, r := range s.leftIn(n.Label) {
+		if r.usable() && (n.Serial == "" || n.Serial == r.Serial) {
+			v.Module = r.Module
+		}
+	}
 	if _, err := s.around.Module(v.Module); err != nil {
 		return ""
 	}

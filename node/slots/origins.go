@@ -1,0 +1,84 @@
+package slots
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// An existing token may have keys of other slots, whose guards come along. The act that takes the token has to name these origins,
+// but the keys are known only after the login, which is part of the act. So an act that has named too few is begun again.
+
+var errOrigins = acts.Refuse("the token has keys of other slots, so the action has to begin again and name them")
+
+// take runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
+func (s *Slots) take(ctx context.Context, create *cluster.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
+	var prints []string
+	if s.requested(rec) { // the act must be the one that was approved, and must not use up the approval for a missing confirmation
+		var seen bool
+		prints, seen = s.seenOn(rec)
+		if err := s.checkTravel(rec, n, prints, seen); err != nil {
+			return err
+		}
+	}
+	for range 2 {
+		rec.From = origins(s.h.State(), rec, prints)
+		create.From = cluster.ListOf(rec.From...)
+		if err = s.h.Acts.DoAs(ctx, rec.By, create, func() error { return f(rec) }); !errors.Is(err, errOrigins) {
+			break
+		}
+		prints, _ = s.seenOn(rec)
+	}
+	return err
+}
+
+// requested reports whether the creator of a seat has asked others to approve it.
+func (s *Slots) requested(rec seatRecord) bool {
+	state, me := s.h.State(), s.h.Name()
+	for _, a := range state.Approvals {
+		if a.Act == "slot.create" && a.Slot == rec.Slot && a.Node == me && a.StateAt(s.h.Now()) == cluster.ApprovalWaiting && state.AskedBy(a, rec.By, me) {
+			return true
+		}
+	}
+	return false
+}
+
+// origins returns the IDs of the slots that the token of a seat and some keys on it come from, in order.
+func origins(s *cluster.State, rec seatRecord, prints []string) []string {
+	ids := s.Origins(rec.Slot, prints)
+	for _, slot := range remembering(s) {
+		if _, left := formerToken(slot, rec.Module, rec.Serial); left && slot.Label == rec.Slot {
+			ids = append(ids, slot.ID())
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(ids)))
+}
+
+// checkOrigins refuses keys that come from a slot which the act has not named.
+func (s *Slots) checkOrigins(rec seatRecord, prints []string) error {
+	if slices.ContainsFunc(s.h.State().Origins(rec.Slot, prints), func(id string) bool { return !slices.Contains(rec.From, id) }) {
+		return errOrigins
+	}
+	return nil
+}
+
+// see notes which keys a token has, and returns their fingerprints.
+func (s *table) see(rec seatRecord, keys map[string]cluster.Held) []string {
+	prints := slices.Collect(maps.Keys(keys))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.seen[rec.token()] = prints
+	return prints
+}
+
+// seenOn returns the fingerprints of the keys that a token had when somebody last tried to take it.
+func (s *table) seenOn(rec seatRecord) (prints []string, seen bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	prints, seen = s.seen[rec.token()]
+	return prints, seen
+}

@@ -1,0 +1,215 @@
+package slots
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// What the cluster remembers of removed slots and tokens, for people: see cluster.Former.
+
+// Removed is a slot that was removed, or a current one that tokens have left.
+type Removed struct {
+	Slot      string             `json:"slot"`
+	Current   bool               `json:"current"` // the slot still exists
+	Keys      int                `json:"keys"`    // that only its removed tokens have
+	Partition cluster.Partition  `json:"partition"`
+	Sync      cluster.SyncPolicy `json:"sync"`
+	Tokens    []RemovedToken     `json:"tokens"`
+}
+
+// A RemovedToken is a token that has left its slot.
+type RemovedToken struct {
+	cluster.FormerToken
+	KeepsCode bool `json:"keeps_code,omitempty"` // only this node knows its code
+}
+
+// remembering returns the slots that remember tokens or keys, by label and age.
+func remembering(s *cluster.State) []cluster.Slot {
+	list := slices.Collect(maps.Values(s.Removed))
+	for _, slot := range s.Slots {
+		if !slot.Former.IsZero() {
+			list = append(list, slot)
+		}
+	}
+	slices.SortFunc(list, func(a, b cluster.Slot) int {
+		return cmp.Or(cmp.Compare(a.Label, b.Label), a.Created.Compare(b.Created))
+	})
+	return list
+}
+
+// formerToken finds a token among those that have left a slot.
+func formerToken(slot cluster.Slot, module, serial string) (cluster.FormerToken, bool) {
+	for _, t := range slices.Backward(slot.Former.Tokens) {
+		if serial != "" && t.Serial == serial && t.Module == module {
+			return t, true
+		}
+	}
+	return cluster.FormerToken{}, false
+}
+
+// Removed lists what is remembered under a label, or under all if it is empty.
+func (s *Slots) Removed(label string) []Removed {
+	state, list := s.h.State(), []Removed{}
+	for _, slot := range remembering(state) {
+		if label != "" && slot.Label != label {
+			continue
+		}
+		r := Removed{Slot: slot.Label, Current: state.Slots[slot.Label].ID() == slot.ID(), Partition: slot.Partition, Sync: slot.Sync, Tokens: []RemovedToken{}}
+		for _, k := range slot.Former.Keys {
+			if !k.Deleted {
+				r.Keys++
+			}
+		}
+		for _, t := range slot.Former.Tokens {
+			by, kept := s.leftBy(t.Module, t.Serial)
+			r.Tokens = append(r.Tokens, RemovedToken{t, kept && by == slot.Label && t.Node == s.h.Name()})
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+// Forget drops what is remembered under a label, and returns it. confirmed says that its author knows what follows.
+func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, confirmed bool) ([]Removed, error) {
+	list := s.Removed(label)
+	var u acts.Unconfirmed
+	u.Unless(confirmed || len(list) == 0, "confirm", fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. If such a token or one of its keys comes back, it has no security level, uses or accounts, and needs no approval for that", label))
+	if err := u.Refusal(); err != nil {
+		return nil, err
+	}
+	if _, err := s.h.Cluster.Apply(ctx, &cluster.ForgetSlot{Slot: label}, actor); err != nil {
+		return nil, err
+	}
+	return list, nil
+}
+
+// TokenGuards names the mode of a token, and its security level if somebody has set that.
+func TokenGuards(t cluster.FormerToken) []string {
+	guards := []string{ModeOf(t.Mode, cluster.CodeFacts{Kept: t.Kept}) + " mode"}
+	if t.Level > cluster.LevelSoftware {
+		guards = append(guards, fmt.Sprintf("security level %d", t.Level))
+	}
+	return guards
+}
+
+// SlotGuards names the uses and accounts of a slot if somebody has set them, and how its keys are synchronized.
+func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) {
+	if p.Version > 0 {
+		guards = append(guards, "uses ("+cmp.Or(strings.Join(p.Uses, ", "), "none")+")")
+	}
+	if p.Accounts == cluster.SelectedAccounts || p.Accounts == cluster.NoAccounts {
+		guards = append(guards, "accounts ("+cmp.Or(strings.Join(p.Selected, ", "), "none")+")")
+	}
+	return append(guards, "synchronization ("+cmp.Or(sync.Mode, cluster.ByHand)+")")
+}
+
+// A Return is what is remembered for a slot that is about to be created on this node.
+type Return struct {
+	Serial    string              `json:"serial,omitempty"` // of the token that comes back; empty: none does
+	Module    string              `json:"module,omitempty"`
+	Mode      string              `json:"mode,omitempty"`       // in which it comes back without a choice
+	KeepsCode bool                `json:"keeps_code,omitempty"` // only this node knows its code
+	Sync      *cluster.SyncPolicy `json:"sync,omitempty"`       // of the removed slot that comes back with it
+	Note      string              `json:"note,omitempty"`       // all of that for people; also where only keys could come back
+}
+
+// Return says what comes back if a slot is created with the label, module and serial number in n.
+func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
+	n.Label = strings.TrimSpace(n.Label)
+	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
+	if err != nil {
+		return Return{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	defer cancel()
+	kept, back, _ := s.keptToken(ctx, mod, n) // Create reports a module that fails
+	if back {
+		n.Serial = kept.Serial
+	}
+	n.Module = mod.Name()
+	return returnOf(s.h.State(), s.h.Name(), n, back)
+}
+
+// returnOf is Return for a token that is known by module and serial number. back says that only the node knows its code.
+func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
+	slot, token, known := lastSlotOf(s, me, n)
+	if !known && !back {
+		return Return{Note: removedNote(s, n)}
+	}
+	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, cluster.CodeFacts{Kept: token.Kept}), KeepsCode: back}
+	switch {
+	case back:
+		r.Mode, token.Mode, token.Kept = cluster.Generated, cluster.Generated, false
+	case r.Mode == cluster.Shared: // its custodians are gone
+		r.Mode = cluster.Manual
+	}
+	guards := TokenGuards(token)
+	if _, there := s.Slots[n.Label]; known && !there {
+		if guards = append(guards, SlotGuards(slot.Partition, slot.Sync)...); slot.Label == n.Label {
+			r.Sync = &slot.Sync
+		}
+	}
+	switch {
+	case back:
+		r.Note = fmt.Sprintf("Slot %s gets its earlier token %s back with its keys, because %s has kept its code. These guards apply again", n.Label, n.Serial, me)
+	case slot.Label == n.Label:
+		r.Note = fmt.Sprintf("Token %s was in slot %s before. These guards apply again", n.Serial, slot.Label)
+	default:
+		r.Note = fmt.Sprintf("Token %s was in slot %s before. If it still has keys of that slot, these guards apply again", n.Serial, slot.Label)
+	}
+	r.Note += ": " + coverage.ListOf(guards) + ". A mode that gives anybody new access needs a security officer."
+	return r
+}
+
+// lastSlotOf finds the slot that a token has left last. Serial numbers are not unique, so it must have had that label or this node.
+func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, token cluster.FormerToken, known bool) {
+	for _, slot := range remembering(s) {
+		t, left := formerToken(slot, n.Module, n.Serial)
+		if left && (slot.Label == n.Label || t.Node == me) && !t.Time.Before(token.Time) {
+			last, token, known = slot, t, true
+		}
+	}
+	return last, token, known
+}
+
+// removedNote says that a new token does not continue the removed slot with its label, if there is one.
+func removedNote(s *cluster.State, n NewSlot) string {
+	_, there := s.Slots[n.Label]
+	if there || !slices.ContainsFunc(remembering(s), func(slot cluster.Slot) bool { return slot.Label == n.Label }) {
+		return ""
+	}
+	return fmt.Sprintf("An earlier slot %s was removed. Its guards apply again only if its keys come back: on one of its tokens, from a backup or from escrow.", n.Label)
+}
+
+// rememberedOf names what the cluster remembers when a node leaves a slot. Of a slot that guards nothing, it remembers nothing.
+func rememberedOf(s *cluster.State, me, label string) []string {
+	slot := s.Slots[label]
+	seat, seated := slot.Seats[me]
+	if !seated || s.Protocol() < protocolMemory {
+		return nil
+	}
+	guards := TokenGuards(cluster.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level})
+	switch {
+	case len(slot.Seats) > 1:
+		return guards
+	case len(s.Keys[label][me].Keys)+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 && seat.Mode == cluster.Generated && seat.Level <= cluster.LevelSoftware:
+		return nil
+	}
+	return append(guards, SlotGuards(slot.Partition, slot.Sync)...)
+}
+
+// Memory says what the cluster remembers of the token; empty if nothing.
+func (l Leaving) Memory() string {
+	if len(l.Remembered) == 0 {
+		return ""
+	}
+	return "The cluster remembers these guards, and they apply again if the token or its keys come back: " + coverage.ListOf(l.Remembered) + "."
+}
