@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -27,6 +28,8 @@ type keyView struct {
 
 	BackedUp backedup.Fallback
 	Sealing  string // what it waits for before it is sealed
+
+	Access whocan.Answer
 }
 
 // Acceptable reports whether a person can accept that the key stays in its HSM.
@@ -63,6 +66,7 @@ func showKey(c *call, f *form) error {
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	v := keyView{Key: newCoverageRow(s, d.KeyCoverage), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint), Tasks: s.TasksOf(d.Slot, d.Key.Fingerprint)}
 	v.BackedUp, v.Sealing = backedup.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
+	v.Access = whoCan(s).Key(d.Slot, d.Key.Fingerprint)
 	for _, copy := range d.Copies {
 		v.Here = v.Here || copy.Node == s.Node
 		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == cluster.PrivateKey && s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != cluster.UseEscrow

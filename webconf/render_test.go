@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -201,7 +202,11 @@ func approvalPages(v *situation.Situation, text string) []page {
 		change(func(a *approvals.View) { a.MayDecide, a.Voted, a.Votes = true, true, nil }),
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Exactly = true, true, "" }),
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Has = true, true, 2 }),
-		change(func(a *approvals.View) { a.Needs = 0 }),
+		change(func(a *approvals.View) { a.Needs, a.Access = 0, &whocan.Outlook{Summary: text, Warning: text} }),
+		change(func(a *approvals.View) {
+			a.From, a.Requires = []string{text, "ca"}, []cluster.Requirement{{Act: text, Role: text, Signed: true, Needs: 2}, {Act: "seat.level", Officer: true, Role: cluster.SecurityOfficer, Needs: 1}}
+			a.Access = &whocan.Outlook{Summary: text, Sections: []whocan.Section{{Title: text, Note: text, Lines: []whocan.Line{{Who: text, How: text, Before: text, Names: []string{text, "b"}}}}}}
+		}),
 		change(func(a *approvals.View) {
 			key := approvals.Key{Slot: text, Label: text, Type: "EC P-384", Fingerprint: fmt.Sprintf("%064x", 8)}
 			a.Keys, a.Reaches, a.Notes, a.Void = []approvals.Key{key, {Slot: "ca", Fingerprint: "12"}}, []approvals.Key{key}, []string{text}, []string{text}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -161,6 +162,8 @@ type slotView struct {
 	Unsaved backups.Unsaved // keys that need a backup before the slot is closed here
 
 	Uses *usesView // what is decided about it; nil before the cluster knows the slot
+
+	Access whocan.Answer // empty until then, too
 }
 
 type slotLink struct{ Node, URL string }
@@ -215,6 +218,9 @@ func newSlotView(s *situation.Situation, label string) (slotView, error) {
 	v.Split, _ = slot.Generation(slot.Seats[s.Node].Generation)
 	if p, ok := slot.Newest(); ok {
 		v.Newest = custodyWords(p) + ": " + words.And(p.Holders())
+	}
+	if known {
+		v.Access = whoCan(s).Slot(label)
 	}
 	v.Tasks = s.TasksOf(label, "")
 	v.Modes, v.Guests = modesOf(s, slot), slots.Guests(s.State, label)

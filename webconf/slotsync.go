@@ -120,12 +120,14 @@ func showSlotSync(c *call, label string, f *form, seen *keysync.Foresight) error
 	if err != nil {
 		return err
 	}
-	v := newSlotSyncView(c.look(), p, f, seen)
+	s := c.look()
+	v := newSlotSyncView(s, p, f, seen)
+	v.Approval = seen != nil && s.State.NeedsApproval(&cluster.SetSync{Slot: label, Sync: seen.Policy}, c.actor, s.Node, s.Now)
 	return c.show(page{Name: "slotsync", Title: "Key synchronization of " + label, Nav: "/slots", Crumbs: []crumb{{"PKCS#11 slots", "/slots"}, {"Slot " + label, paths.Slot(label)}}, Form: f, Data: v})
 }
 
 func newSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *form, seen *keysync.Foresight) slotSyncView {
-	v := slotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways, nil), Fields: f, Types: cluster.KeyFamilies(), Foreseen: seen, Approval: s.State.CoveredAct("slot.sync")}
+	v := slotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways, nil), Fields: f, Types: cluster.KeyFamilies(), Foreseen: seen}
 	if f == nil || !f.Values.Has("sync") {
 		v.Fields = policyForm(p)
 		if p.BackupFirst || !p.Seal && s.State.Protocol() >= backedup.Protocol {
@@ -144,7 +146,6 @@ func newSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *form, seen *
 	}
 	if seen != nil {
 		v.Then = countedWays(seen.Now, seen.Then)
-		v.Approval = v.Approval || seen.Policy.Mode == cluster.Automatic && s.State.GuardsTravel() || seen.Policy.Deletions > 0 && (s.State.CoveredAct("key.destroy") || s.State.CoveredAct("key.remove-here"))
 		v.Sealing = sealsMore(seen.Policy, p.SyncPolicy)
 		v.Deleting = seen.Policy.Deletions > 0 && p.Deletions == 0
 		v.Same = samePolicy(seen.Policy, p.SyncPolicy)

@@ -3,11 +3,13 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf"
+	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/spf13/cobra"
 )
 
@@ -15,24 +17,43 @@ func (a *app) approvalsCommand() *cobra.Command {
 	c := a.dataFlag(&cobra.Command{
 		Use:   "approvals",
 		Short: "List requests for approval; show and withdraw them",
-		Long: `If a policy requires it, an action waits until other people have approved it. The request is
-created when you try the action. People approve in WebConf; this is not possible on the command
-line.`,
+		Long: `An action waits until other people have approved it if a policy requires that, or if it widens
+access to keys in a way that only security officers decide. The request is created when you try
+the action. People approve in WebConf; this is not possible on the command line.`,
 		Args: cobra.NoArgs,
 		RunE: list(a, at("/approvals"), approvalsTable),
 	})
 	c.AddCommand(
 		a.dataFlag(&cobra.Command{Use: "list", Short: "List requests", Args: cobra.NoArgs, RunE: list(a, at("/approvals"), approvalsTable)}),
-		a.dataFlag(&cobra.Command{Use: "show ID", Short: "Show one request and who has approved it", Args: cobra.ExactArgs(1), RunE: list(a, at("/approvals/%s"), approvalTable)}),
+		a.dataFlag(&cobra.Command{Use: "show ID", Short: "Show one request: why it needs approval, who would gain access, and who has approved it", Args: cobra.ExactArgs(1), RunE: list(a, at("/approvals/%s"), approvalTable)}),
 		a.dataFlag(&cobra.Command{Use: "withdraw ID", Short: "Withdraw a request that was made on this command line", Args: cobra.ExactArgs(1), RunE: send(a, "/approvals/%s/withdraw", nil, approvalTable)}))
 	return c
 }
 
 func approvalsTable(list []approvals.View, row func(...any)) {
-	row("REQUEST", "ACTION", "OBJECT", "REQUESTER", "STATE", "APPROVALS", "VALID UNTIL")
+	row("REQUEST", "ACTION", "OBJECT", "REQUESTER", "STATE", "APPROVALS", "VALID UNTIL", "WHO WOULD GAIN ACCESS")
 	for _, v := range list {
-		row(v.ID, v.Act, v.Object, v.Asker, stateOf(v), fmt.Sprintf("%d of %d", v.Has, v.Needs), v.Expires.UTC().Format("2006-01-02 15:04 UTC"))
+		row(v.ID, v.Act, v.Object, v.Asker, stateOf(v), progressOf(v), v.Expires.UTC().Format("2006-01-02 15:04 UTC"), gainOf(v))
 	}
+}
+
+// progressOf counts the approvals of a request. What one that has ended needed is not kept.
+func progressOf(v approvals.View) string {
+	if v.State != cluster.ApprovalWaiting {
+		return fmt.Sprintf("%d given", len(v.Votes))
+	}
+	p := v.Progress()
+	return fmt.Sprintf("%d of %d", p.Has, p.Needs)
+}
+
+func gainOf(v approvals.View) string {
+	switch {
+	case v.Access == nil:
+		return "-"
+	case len(v.From) > 0:
+		return v.Access.Summary + " (keys from slot " + words.And(v.From) + ")"
+	}
+	return v.Access.Summary
 }
 
 // stateOf is the state of a request, in words.
@@ -62,6 +83,9 @@ func approvalTable(v approvals.View, row func(...any)) {
 		}
 		row(head, fmt.Sprintf("%s (slot %s, fingerprint %s)", orDash(k.Label), k.Slot, k.Fingerprint))
 	}
+	if len(v.From) > 0 {
+		row("From slot", strings.Join(v.From, ", "))
+	}
 	for _, note := range v.Notes {
 		row("Note", note)
 	}
@@ -69,13 +93,26 @@ func approvalTable(v approvals.View, row func(...any)) {
 	row("Requester", fmt.Sprintf("%s on %s", v.Asker, v.Node))
 	row("State", stateOf(v))
 	row("Result", orDash(v.Result))
-	row("Approvals", fmt.Sprintf("%d of %d", v.Has, v.Needs))
+	for _, r := range v.Requires {
+		row("Requires", words.Requirement(r))
+	}
+	row("Approvals", progressOf(v))
 	for _, vote := range v.Votes {
 		void := ""
 		if v.IsVoid(vote.Account) {
 			void = " (no longer counts)"
 		}
 		row("", vote.Account+" on "+vote.Node+", "+vote.Time.UTC().Format("2006-01-02 15:04 UTC")+void)
+	}
+	if o := v.Access; o != nil {
+		row("")
+		if len(o.Sections) == 0 {
+			row("Who would gain access: " + o.Summary)
+		} else {
+			row("Who would gain access:")
+		}
+		paragraph("", o.Warning, row)
+		accessSections(o.Sections, row)
 	}
 }
 

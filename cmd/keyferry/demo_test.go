@@ -31,6 +31,7 @@ func TestDemo(t *testing.T) {
 		noKeysInMemory(t, d)
 	})
 	t.Run("bad input", func(t *testing.T) { badInput(t, d) })
+	t.Run("access", func(t *testing.T) { accessByCommand(t, d) })
 	t.Run("policy", func(t *testing.T) { policyByCommand(t, d) })
 	t.Run("slots", func(t *testing.T) { slotsByCommand(t, d) })
 	t.Run("identity", func(t *testing.T) { identCluster(t, d) })

@@ -45,6 +45,7 @@ func (a *app) slotsCommand() *cobra.Command {
 		}),
 	})
 	c.AddCommand(a.slotCreate(), a.slotRemove(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotActivate(), a.slotDeactivate(), a.slotContribute(), a.slotCustody(), a.slotPrepare(), a.slotChangeCode(), a.slotMode(), a.slotRotate(), a.slotTry(), a.slotTest(), a.slotRotation(), a.slotPolicy())
+	c.AddCommand(a.slotAccess())
 	return c
 }
 

@@ -92,10 +92,17 @@ const mostWhole = 30_000
 
 // Do runs f between the two records of an act. Without the first there is no act.
 func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
-	if act.Unabridged && len(act.Detail) > mostWhole && a.h.State().CoveredAct(act.Name) {
+	if act.Unabridged && len(act.Detail) > mostWhole && a.needsApproval(act) {
 		return Refuse("nothing was done: describing this takes %d bytes, and approvers can be shown %d. Use fewer or shorter names", len(act.Detail), mostWhole)
 	}
 	return a.run(ctx, act.Actor, act.Begin(""), act.Outcome, f)
+}
+
+// needsApproval reports whether others must approve an act, under its own policy or for what it amounts to.
+func (a *Recorder) needsApproval(act Act) bool {
+	s, begin := a.h.State(), act.Begin("")
+	s.Spare(begin)
+	return s.NeedsApproval(begin, act.Actor, a.h.Name(), time.Now())
 }
 
 // DoAs is do for an act that says more of itself than a line. What a member's program does not know of that is left out.
@@ -182,8 +189,8 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	if err := a.h.State().CheckUses(act.Begin(""), act.Actor); err != nil {
 		return err
 	}
-	if a.h.State().CoveredAct(act.Name) {
-		return Refuse("a policy requires approval for this, which is not possible while the cluster has no majority: wait until it has")
+	if a.needsApproval(act) {
+		return Refuse("this needs approval, which is not possible while the cluster has no majority: wait until it has")
 	}
 	began := time.Now().UTC().Format(time.RFC3339)
 	id := a.begin()

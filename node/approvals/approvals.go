@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -43,11 +44,15 @@ type View struct {
 	Expires time.Time             `json:"expires"`
 	State   cluster.ApprovalState `json:"state"`
 	Has     int                   `json:"has"`   // approvals that count now
-	Needs   int                   `json:"needs"` // 0: no policy asks for one any more
+	Needs   int                   `json:"needs"` // 0: none is needed any more
 	Votes   []cluster.Vote        `json:"votes"`
 	Void    []string              `json:"void,omitempty"` // accounts whose approval does not count any more
 	Ended   time.Time             `json:"ended,omitzero"`
 	Result  string                `json:"result,omitempty"`
+
+	From     []string              `json:"from,omitempty"`     // slots that its keys come from
+	Requires []cluster.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
+	Access   *whocan.Outlook       `json:"access,omitempty"`   // who would gain access; only while it waits
 
 	Repeats   bool `json:"repeats"`    // the asker does it again once it is approved
 	Mine      bool `json:"mine"`       // asked for by who looks
@@ -68,9 +73,7 @@ func (a *Approvals) List(actor cluster.Actor) []View {
 	s, now := a.h.State(), time.Now()
 	list := []View{}
 	for _, id := range slices.Sorted(maps.Keys(s.Approvals)) {
-		v := viewApproval(s, s.Approvals[id], actor, a.h.Name(), now)
-		v.Keys = askedKeys(s, s.Approvals[id])
-		list = append(list, v)
+		list = append(list, explained(s, s.Approvals[id], actor, a.h.Name(), now))
 	}
 	slices.SortStableFunc(list, func(x, y View) int { return cmp.Or(y.Created.Compare(x.Created), strings.Compare(x.ID, y.ID)) })
 	return list
@@ -83,15 +86,26 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 	if !ok {
 		return View{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no request for approval \"" + acts.Line(id) + "\""}
 	}
-	v := viewApproval(s, approval, actor, a.h.Name(), time.Now())
+	v := explained(s, approval, actor, a.h.Name(), time.Now())
 	if act, ok := approval.Asks().(*cluster.BeginAct); ok {
 		v.Detail = cmp.Or(act.Whole, v.Detail)
 	}
-	v.Keys, v.Notes = askedKeys(s, approval), askedNotes(s, approval)
+	v.Notes = append(askedNotes(s, approval), beyondAccess(approval)...)
 	if len(v.Keys) == 0 {
 		v.Reaches = reachedKeys(s, approval)
 	}
 	return v, nil
+}
+
+// explained is a request with its keys and, while it waits, its reasons and consequences. For one that has ended they would be
+// those of another State than the approvers saw.
+func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
+	v := viewApproval(s, a, actor, node, now)
+	v.Keys, v.From = askedKeys(s, a), a.From.Items()
+	if v.State == cluster.ApprovalWaiting {
+		v.Requires, v.Access = s.Requirements(a), new(whocan.Request(s, a))
+	}
+	return v
 }
 
 func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
@@ -119,6 +133,9 @@ func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
 	n := 0
 	for _, a := range s.Approvals {
+		if a.StateAt(now) != cluster.ApprovalWaiting { // every page asks, and the rules of a request take a comparison of States
+			continue
+		}
 		if v := viewApproval(s, a, actor, "", now); v.MayDecide && !v.Voted && !v.Ready() || v.Mine && v.Ready() {
 			n++
 		}

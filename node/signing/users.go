@@ -16,7 +16,7 @@ func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
-		if c := s.SigningClients[name]; c.Slot == slot && now.Before(c.Until) && hasKey(c, h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
+		if c := s.SigningClients[name]; c.Slot == slot && !c.Suspended && now.Before(c.Until) && hasKey(c, h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
 			names = append(names, name)
 		}
 	}

@@ -47,6 +47,7 @@ var Functions = template.FuncMap{
 	"actorWord":       actorWord,
 	"byWord":          ByWord,
 	"restartWord":     restartWord,
+	"requirement":     Requirement,
 	"roleWord":        RoleWord,
 	"travelWords":     TravelWords,
 	"wayMark":         wayMark,

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) keysAccess() *cobra.Command {
+	return a.dataFlag(&cobra.Command{
+		Use:   "access SLOT KEY",
+		Short: "Show who can use or obtain a key",
+		Long: `Show who can use or obtain a key: in this slot, in other slots that have it, on removed tokens, from
+backups and from escrow. The key may be one that is only in escrow or on removed tokens.`,
+		Example: "  keyferry keys access RootCA root-2026",
+		Args:    cobra.ExactArgs(2),
+		RunE:    list(a, at("/slots/%s/key/%s/access"), accessTable),
+	})
+}
+
+func (a *app) slotAccess() *cobra.Command {
+	return a.dataFlag(&cobra.Command{
+		Use:   "access SLOT",
+		Short: "Show who can use or obtain the keys of a slot",
+		Args:  cobra.ExactArgs(1),
+		RunE:  list(a, at("/slots/%s/access"), accessTable),
+	})
+}
+
+func accessTable(a whocan.Answer, row func(...any)) {
+	if a.Key == "" {
+		row("Who can use the keys of slot " + a.Slot)
+	} else {
+		row("Who can use the key " + a.Key + " of slot " + a.Slot)
+	}
+	paragraph("", a.Summary, row)
+	if a.Warning != "" {
+		paragraph("", "Warning: "+a.Warning, row)
+	}
+	accessSections(a.Sections, row)
+	row("")
+	row("What Keyferry cannot know")
+	for _, text := range a.Unknown {
+		paragraph("  ", text, row)
+	}
+}
+
+func accessSections(sections []whocan.Section, row func(...any)) {
+	for _, s := range sections {
+		row("")
+		row(s.Title)
+		for _, line := range s.Lines {
+			paragraph("  ", line.Who, row)
+			paragraph("      ", line.How, row)
+			if line.Before != "" {
+				paragraph("      ", "Before: "+line.Before, row)
+			}
+			paragraph("      ", strings.Join(line.Names, ", "), row)
+		}
+		paragraph("  ", s.Note, row)
+	}
+}
+
+// paragraph writes a text in indented lines that fit a terminal.
+func paragraph(indent, text string, row func(...any)) {
+	const width = 100
+	line := ""
+	for word := range strings.FieldsSeq(text) {
+		if line != "" && len(indent)+len(line)+len(word) > width {
+			row(indent + strings.TrimSpace(line))
+			line = ""
+		}
+		line += word + " "
+	}
+	if line != "" {
+		row(indent + strings.TrimSpace(line))
+	}
+}

@@ -1,0 +1,204 @@
+package whocan
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// An Answer says who can use or obtain a key, or the keys of a slot.
+type Answer struct {
+	Slot     string    `json:"slot"`
+	Key      string    `json:"key,omitempty"`     // fingerprint; empty: the answer is about the slot
+	Summary  string    `json:"summary,omitempty"` // whether using a key includes taking a copy
+	Warning  string    `json:"warning,omitempty"` // why the answer may be incomplete, or grow without approval
+	Enforced bool      `json:"enforced"`          // all nodes compare access before and after each action
+	Sections []Section `json:"sections"`
+	Unknown  []string  `json:"unknown"` // what Keyferry cannot know
+
+	Grants []access.Grant `json:"grants"` // what the sections are made of
+}
+
+// A Moment is what a node knows when it is asked.
+type Moment struct {
+	State   *cluster.State
+	Now     time.Time
+	Offline []string // nodes that do not answer
+}
+
+var (
+	people   = heading{0, "People"}
+	codes    = heading{1, "Holders of codes"}
+	programs = heading{2, "Programs"}
+	machines = heading{3, "Nodes"}
+	lacking  = heading{5, "If the key is copied to the other tokens"}
+	removed  = heading{6, "Removed tokens"}
+	backups  = heading{7, "Backups"}
+	inEscrow = heading{8, "Escrow"}
+	limits   = heading{9, "Limits of the slot"}
+)
+
+func otherSlot(g access.Grant) heading {
+	if g.Removed {
+		return heading{4, "Through the removed slot " + g.Slot}
+	}
+	return heading{4, "Through slot " + g.Slot}
+}
+
+// Slot answers for all keys of a current slot.
+func (m Moment) Slot(label string) Answer {
+	grants := append(m.State.SlotAccess(label, m.Now), m.escrowOf(label)...)
+	notes := map[heading]string{inEscrow: "This applies only to the keys that are in escrow."}
+	if has(grants, access.Client) {
+		notes[programs] = "A signing client may be limited to some of the keys."
+	}
+	a := m.answer(label, wording{keys: "the keys"}, grants, notes)
+	a.Summary = "Anyone who can log in to a token can also take a copy of its extractable keys. A key may be in other slots, too: the answer for that key includes them."
+	return a
+}
+
+// escrowOf returns who can reach the keys of a slot that are in escrow. One key stands for all with its master escrow key.
+func (m Moment) escrowOf(label string) (grants []access.Grant) {
+	byMaster := map[string]string{}
+	for fp, e := range m.State.Escrow.Keys {
+		if (e.Slot == label || m.holds(label, fp)) && fp > byMaster[e.Master] {
+			byMaster[e.Master] = fp
+		}
+	}
+	for _, master := range slices.Sorted(maps.Keys(byMaster)) {
+		for _, g := range m.State.KeyAccess(byMaster[master], m.Now) {
+			if g.ViaEscrow || g.Way == access.Escrow {
+				grants = append(grants, g)
+			}
+		}
+	}
+	return grants
+}
+
+func (m Moment) holds(label, fp string) bool {
+	for _, inv := range m.State.Keys[label] {
+		if _, has := inv.Keys[fp]; has {
+			return true
+		}
+	}
+	return false
+}
+
+// Key answers for one key. The slot with the label comes first; others that have or had the key follow.
+func (m Moment) Key(label, fp string) Answer {
+	copies := copiesOf(m.State, fp)
+	grants := m.State.KeyAccess(fp, m.Now)
+	_, master := m.State.Escrow.Masters[fp]
+	if copies.secret { // only private keys sign
+		grants = slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Way == access.Client })
+	}
+	notes := map[heading]string{lacking: "These tokens did not have the key when their nodes last looked."}
+	if copies.stays() {
+		notes[lacking] += " It could come only from an earlier copy, or through the HSM's own tools."
+		notes[backups] = "New backups do not contain the key. Earlier ones do if it was extractable then."
+	}
+	a := m.answer(label, wording{keys: "the key", secret: copies.secret || master}, grants, notes)
+	a.Key, a.Summary = fp, copies.summary()
+	if master {
+		a.Summary += " This is a master escrow key: anyone who can use it on a token can also open the keys in escrow that are wrapped for it."
+	}
+	return a
+}
+
+func (m Moment) answer(label string, w wording, grants []access.Grant, notes map[heading]string) Answer {
+	var s sheet
+	shown := distinct(grants, func(g access.Grant) access.Grant { return g })
+	type holder struct {
+		phrase
+		name string
+	}
+	own := map[holder]bool{} // accounts and programs, which other slots need not repeat
+	for _, g := range shown {
+		if h, _ := headingOf(g, label); h == people || h == programs {
+			p, _ := w.say(g)
+			own[holder{p, g.Name}] = true
+		}
+	}
+	for _, g := range shown {
+		h, ok := headingOf(g, label)
+		p, names := w.say(g)
+		if !ok || h == otherSlot(g) && own[holder{p, g.Name}] {
+			continue
+		}
+		switch {
+		case g.Removed:
+		case g.Node != "":
+			names = []string{g.Node + m.condition(g)}
+		case g.Way == access.Custodians:
+			p.how += " " + m.sharedOn(g)
+		}
+		s.add(h, p, names...)
+	}
+	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. By taking the node over, root can also act and approve as any account, " +
+		"unless approvals are signed with passkeys."})
+	notes[removed] = "Keyferry no longer sees these tokens. They are listed until a security officer has them forgotten."
+	return Answer{Slot: label, Warning: notEnforced(m.State), Enforced: m.State.ComparesAccess(), Sections: s.written(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
+}
+
+// headingOf returns the section for a grant in an answer about the slot with a label; false if it would add nothing there.
+func headingOf(g access.Grant, label string) (heading, bool) {
+	switch {
+	case g.Way == access.Copy: // the limits say that keys are copied, and the tokens are listed
+		return heading{}, false
+	case g.Way.IsLimit():
+		return limits, g.Slot == label && !g.Removed
+	case g.Way == access.Escrow || g.ViaEscrow:
+		return inEscrow, true
+	case g.Way == access.RecoveryCode || g.Way == access.BackupKey || g.Way == access.Cards:
+		return backups, true
+	case g.Removed && g.Node != "":
+		return removed, true
+	case g.Slot != label:
+		return otherSlot(g), true
+	case g.Lacks:
+		return lacking, true
+	case g.Way == access.Role || g.Way == access.Officer:
+		return people, true
+	case g.HeldByPeople():
+		return codes, true
+	case g.Node != "":
+		return machines, true
+	}
+	return programs, true
+}
+
+// condition is what to know about the token of a grant now, to follow the name of its node.
+func (m Moment) condition(g access.Grant) string {
+	switch {
+	case g.Lacks && g.ViaEscrow:
+		return " (if it gets the master escrow key)"
+	case g.Lacks && slices.Contains(m.Offline, g.Node):
+		return " (offline)"
+	case g.Way == access.Code || g.Way == access.Custodians:
+		return ""
+	case slices.Contains(m.Offline, g.Node):
+		return " (offline)"
+	case m.State.Slots[g.Slot].Seats[g.Node].State != cluster.Active:
+		return " (closed now)"
+	}
+	return ""
+}
+
+// sharedOn says which tokens have the code that the custodians of a grant share.
+func (m Moment) sharedOn(g access.Grant) string {
+	var on []string
+	for node, seat := range m.State.Slots[g.Slot].Seats {
+		if strconv.Itoa(seat.Generation) == g.Name || strconv.Itoa(seat.Next) == g.Name {
+			on = append(on, node)
+		}
+	}
+	if len(on) == 0 {
+		return "No token has this code now."
+	}
+	slices.Sort(on)
+	return "It opens the slot on " + some(on, "node") + "."
+}

@@ -1,0 +1,142 @@
+package whocan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// An Outlook says who would gain access if a request for approval were carried out now.
+type Outlook struct {
+	Summary  string    `json:"summary"` // in a few words, for lists
+	Warning  string    `json:"warning,omitempty"`
+	Sections []Section `json:"sections"` // one for each set of keys
+
+	Changes []access.Change `json:"changes"` // what the sections are made of
+}
+
+// Request returns the outlook of a request that waits.
+func Request(s *cluster.State, a cluster.Approval) Outlook {
+	return outlook(s, s.AccessChanges(a), keyLabels(s, a))
+}
+
+func outlook(s *cluster.State, changes []access.Change, label func(access.Change) string) Outlook {
+	// A change of an account is one for each slot, so the slots are collected first.
+	type gain struct {
+		phrase
+		names     string
+		key, from string
+	}
+	var gains []gain
+	slots := map[gain][]string{}
+	for _, c := range distinct(changes, func(c access.Change) access.Grant { return c.Grant }) {
+		p, names := sayChange(c)
+		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From}
+		if c.Key != "" {
+			g.key = label(c)
+		}
+		if slots[g] == nil {
+			gains = append(gains, g)
+		}
+		slots[g] = append(slots[g], c.Slot)
+	}
+	var sh sheet
+	for _, g := range gains {
+		sh.add(heading{title: whichKeys(s, slots[g], g.key, g.from)}, g.phrase, strings.Split(g.names, "\n")...)
+	}
+	o := Outlook{Warning: notEnforced(s), Sections: sh.written(nil), Changes: append([]access.Change{}, changes...)}
+	o.Summary = o.summary()
+	return o
+}
+
+// summary names the first who gains access. While nodes are being upgraded, acts do not say enough to conclude that nobody does.
+func (o Outlook) summary() string {
+	lines := 0
+	for _, sec := range o.Sections {
+		lines += len(sec.Lines)
+	}
+	switch {
+	case lines == 0 && o.Warning != "":
+		return "Not known until all nodes are upgraded"
+	case lines == 0:
+		return "Nobody is added"
+	case lines == 1:
+		return o.Sections[0].Lines[0].Who
+	}
+	return fmt.Sprintf("%s, and %d more", o.Sections[0].Lines[0].Who, lines-1)
+}
+
+// sayChange returns the phrase for a change, with what it replaces.
+func sayChange(c access.Change) (phrase, []string) {
+	w := wording{keys: "the keys"}
+	if c.Key != "" {
+		w.keys = "the key"
+	}
+	if c.Way == access.Copy && c.Was != nil { // the same for all receivers, unlike the whole list of senders
+		c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(node string) bool { return slices.Contains(c.Was.Members, node) })
+		c.Was = nil
+	}
+	p, names := w.say(c.Grant)
+	if c.Was == nil || c.Was.Barred || c.Was.Removed && !c.Removed {
+		return p, names
+	}
+	was, wasNames := w.say(*c.Was)
+	switch who := strings.Replace(was.who, "%s", some(wasNames, was.noun), 1); {
+	case was.who != p.who || !slices.Equal(wasNames, names):
+		p.before = who + "."
+	case was.how != p.how:
+		p.before = was.how
+	default:
+		p.before = "The same, with another secret or other settings."
+	}
+	return p, names
+}
+
+// whichKeys says which keys a change is about. The label "" stands for the slots that are created later.
+func whichKeys(s *cluster.State, slots []string, key, from string) string {
+	later := slices.Contains(slots, "")
+	slots = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slots))), func(label string) bool { return label == "" })
+	all := later
+	for label := range s.Slots {
+		all = all && slices.Contains(slots, label)
+	}
+	where := "slot " + and(slots)
+	switch {
+	case all:
+		where = "all slots"
+	case later:
+		where = and(append(slots, "new slots"))
+	case len(slots) > 1:
+		where = "slots " + and(slots)
+	}
+	switch {
+	case key != "" && from != "":
+		return fmt.Sprintf("Key %s from slot %s, in %s", key, from, where)
+	case key != "":
+		return fmt.Sprintf("Key %s in %s", key, where)
+	case slices.Equal(slots, []string{from}):
+		return "Keys that come back to " + where
+	case from != "":
+		return fmt.Sprintf("Keys from slot %s, in %s", from, where)
+	}
+	return "Keys in " + where
+}
+
+// keyLabels returns how to name the key of a change.
+func keyLabels(s *cluster.State, a cluster.Approval) func(access.Change) string {
+	var named []cluster.ActKey
+	if act, ok := a.Asks().(*cluster.BeginAct); ok {
+		named = act.Keys.Items()
+	}
+	return func(c access.Change) string {
+		label := s.Escrow.Keys[c.Key].Label
+		if i := slices.IndexFunc(named, func(k cluster.ActKey) bool { return k.Fingerprint == c.Key }); i >= 0 {
+			label = cmp.Or(named[i].Label, label)
+		}
+		return cmp.Or(label, fmt.Sprintf("%.16s", c.Key))
+	}
+}

@@ -1,0 +1,112 @@
+// Package whocan says in plain English who can use or obtain keys, and who would after a request for approval.
+//
+// It decides nothing: package cluster derives the grants. Pages, the command line and the API show the same sentences.
+package whocan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A Section is some lines under one heading.
+type Section struct {
+	Title string `json:"title"`
+	Lines []Line `json:"lines"`
+	Note  string `json:"note,omitempty"` // about all of them
+}
+
+// A Line is everybody who has access in the same way.
+type Line struct {
+	Who    string   `json:"who"`
+	How    string   `json:"how"`
+	Before string   `json:"before,omitempty"` // in a change: the narrower access that it replaces
+	Names  []string `json:"names,omitempty"`  // where Who only counts them
+}
+
+// mostNames is how many names a sentence has. More are counted.
+const mostNames = 6
+
+// A phrase is a line without its names. Grants with equal phrases share a line.
+type phrase struct {
+	who    string // has %s for the names
+	noun   string // counts them
+	how    string
+	before string
+}
+
+// A sheet collects names by section and phrase, in the order in which those first come.
+type sheet struct {
+	sections []*section
+}
+
+type section struct {
+	heading
+	phrases []phrase
+	names   map[phrase][]string
+}
+
+// A heading is the title of a section, and its place among the others.
+type heading struct {
+	rank  int
+	title string
+}
+
+func (s *sheet) add(h heading, p phrase, names ...string) {
+	i := slices.IndexFunc(s.sections, func(sec *section) bool { return sec.heading == h })
+	if i < 0 {
+		i, s.sections = len(s.sections), append(s.sections, &section{heading: h, names: map[phrase][]string{}})
+	}
+	sec := s.sections[i]
+	have, known := sec.names[p]
+	if !known {
+		sec.phrases = append(sec.phrases, p)
+	}
+	for _, name := range names {
+		if !slices.Contains(have, name) {
+			have = append(have, name)
+		}
+	}
+	sec.names[p] = have
+}
+
+// written returns the sections in order, each with its note.
+func (s *sheet) written(notes map[heading]string) []Section {
+	slices.SortStableFunc(s.sections, func(a, b *section) int { return cmp.Compare(a.rank, b.rank) })
+	list := make([]Section, len(s.sections))
+	for i, sec := range s.sections {
+		list[i] = Section{Title: sec.title, Note: notes[sec.heading]}
+		for _, p := range sec.phrases {
+			names := sec.names[p]
+			line := Line{Who: strings.Replace(p.who, "%s", some(names, p.noun), 1), How: p.how, Before: p.before}
+			if p.noun != "" && len(names) > mostNames {
+				line.Names = names
+			}
+			list[i].Lines = append(list[i].Lines, line)
+		}
+	}
+	return list
+}
+
+// some lists a few names, and counts more. Without a noun it lists all.
+func some(names []string, noun string) string {
+	if noun != "" && len(names) > mostNames {
+		return fmt.Sprintf("%d %ss", len(names), noun)
+	}
+	return and(names)
+}
+
+func and(names []string) string {
+	if n := len(names); n > 1 {
+		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
+	}
+	return strings.Join(names, "")
+}
+
+func plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,191 @@
+package whocan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// wording is what the sentence for a grant depends on besides the grant.
+type wording struct {
+	keys   string // "the key" or "the keys"
+	secret bool   // it is a secret key, which signs no certificates
+}
+
+// say returns the phrase for a grant, and the names that it adds to the line.
+func (w wording) say(g access.Grant) (phrase, []string) {
+	use := "use " + w.keys
+	if g.ViaEscrow {
+		use = "open the copy in escrow"
+	}
+	if g.Removed && g.Node != "" {
+		return removedToken(g, use)
+	}
+	p, names := w.granted(g, use)
+	if g.Waits {
+		p.how += " The token is not admitted yet, so it has only the keys that it came with."
+	}
+	return p, names
+}
+
+func (w wording) granted(g access.Grant, use string) (phrase, []string) {
+	name, node := []string{g.Name}, []string{g.Node}
+	switch g.Way {
+	case access.Role:
+		how := "Can work with " + w.keys + " through Keyferry."
+		if !w.secret {
+			how += " Signing a certificate needs " + approvals(g.Approvals) + "."
+		}
+		return phrase{who: "As crypto officer: %s", noun: "account", how: how}, name
+	case access.Officer:
+		return phrase{who: "As security officer: %s", noun: "account",
+			how: "Can give themselves access by changing roles, codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, name
+	case access.Node:
+		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " whenever the slot is open there."}, node
+	case access.Unattended:
+		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " at any time, because the node stores the code."}, node
+	case access.Code:
+		return phrase{who: "Anyone who knows the code on %s", noun: "node",
+			how: "Can " + use + " alone with any program that reaches the token, even while the slot is closed."}, node
+	case access.Custodians:
+		if g.Token != "" {
+			return phrase{who: "The custodians of the code on %s", noun: "node", how: "Can " + use + " together. Keyferry does not know who they are."}, node
+		}
+		return phrase{who: together(g), noun: "custodian", how: "Can rebuild the shared code together, and " + use + " with it."}, g.Members
+	case access.Copy:
+		return phrase{who: "The token on %s", noun: "node", how: "Receives keys automatically from " + nodes(g.Members) + "."}, node
+	case access.App:
+		return phrase{who: "As application: %s", noun: "application", how: "Gets the code on " + nodes(g.Members) + " if it is a generated one, and can " + use + " with it."}, name
+	case access.AppManual:
+		return phrase{who: "As application: %s", noun: "application", how: "Gets the code on " + nodes(g.Members) + ", even one that people enter, and can " + use + " with it."}, name
+	case access.Client:
+		return phrase{who: "As signing client: %s", noun: "client", how: "Can have any digest signed over HTTPS, without approval, on nodes where the slot is open."},
+			[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
+	case access.RecoveryCode:
+		return phrase{who: "Anyone with the recovery code %s", how: "Can read the codes that nodes store from a backup, and " + use + " on those tokens."}, name
+	case access.BackupKey:
+		return phrase{who: "Anyone with the recovery code %s", how: "Can restore " + w.keys + " from a backup alone and on any HSM, and read the codes that nodes store."}, name
+	case access.Cards:
+		return phrase{who: fmt.Sprintf("Any %d of the smart cards of %%s", g.Together), noun: "holder",
+			how: "Can restore " + w.keys + " from a backup on any HSM, together with the recovery code."}, g.Members
+	case access.Escrow:
+		return escrow(g)
+	}
+	return limit(g)
+}
+
+// together is who must act together, with %s for the members.
+func together(g access.Grant) string {
+	if g.Together == len(g.Members) {
+		return "All of %s"
+	}
+	return fmt.Sprintf("Any %d of %%s", g.Together)
+}
+
+func escrow(g access.Grant) (phrase, []string) {
+	kept := fmt.Sprintf("The copy in escrow is wrapped for the master escrow key %q.", g.Name)
+	switch {
+	case g.Approvals == 0:
+		return phrase{who: "Nobody can request a recovery yet", how: kept + " A security officer first has to set a policy that says who approves one."}, nil
+	case len(g.Members) < g.Approvals:
+		return phrase{who: "Too few people can approve a recovery", how: fmt.Sprintf("%s A recovery needs %s, and %d can be given.", kept, approvals(g.Approvals), len(g.Members))}, nil
+	}
+	return phrase{who: fmt.Sprintf("An officer, approved by %d of %%s", g.Approvals), noun: "account", how: "Can recover the copy into a slot. " + kept}, g.Members
+}
+
+// removedToken describes a token that has left its slot. Keyferry no longer sees it, so this is what was true then.
+func removedToken(g access.Grant, use string) (phrase, []string) {
+	p := phrase{noun: "token", how: "Can " + use + " if it is still on the token."}
+	if use == "use the keys" {
+		p.how = "Can use the keys that are still on the token."
+	}
+	switch g.Way {
+	case access.Code:
+		p.who = "Anyone who knows the code of %s"
+	case access.Custodians:
+		p.who = "The former custodians of %s"
+	case access.Unattended:
+		p.who, p.how = "Root at %s", p.how+" The node may still store the code."
+	default:
+		p.who, p.how = "Root at %s", p.how+" This takes the code."
+	}
+	return p, []string{cmp.Or(g.Token, "a token that was initialized again") + " on " + g.Node}
+}
+
+var (
+	useWords = map[string]string{
+		cluster.UseNewCA: "new CA keys", cluster.UseNewOCSP: "new OCSP responder keys", cluster.UseNewOther: "other new keys",
+		cluster.UseCA: "existing CA keys", cluster.UseOCSP: "existing OCSP responder keys", cluster.UseOther: "other existing keys", cluster.UseEscrow: "key escrow",
+	}
+	purposeWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder", cluster.UseOther: "other purposes"}
+)
+
+// limit describes what applies to everybody who has access. A way that has no sentence is shown by its name, never left out.
+func limit(g access.Grant) (phrase, []string) {
+	switch g.Way {
+	case access.Accounts:
+		if slices.Contains(g.Members, access.All) {
+			return phrase{who: "Accounts: all", how: "The slot admits every crypto officer whose role covers it."}, nil
+		}
+		return phrase{who: "Accounts: %s", noun: "account", how: "The slot admits only these as crypto officers."}, g.Members
+	case access.Use:
+		return phrase{who: "Allowed uses: %s", how: "Keyferry refuses other uses. Programs that have the code are not limited."}, []string{cmp.Or(useWords[g.Name], g.Name)}
+	case access.Travel:
+		return phrase{who: "Copied automatically: %s keys", how: "Between the tokens of the slot on " + nodes(g.Members) + ", without approval."}, []string{g.Name}
+	case access.Purpose:
+		return phrase{who: "Purpose: %s", how: "Signing clients for this purpose can be given the key."}, []string{cmp.Or(purposeWords[g.Name], g.Name)}
+	case access.Level:
+		p := phrase{who: "Security level " + g.Name, how: "Keys can be copied from there to tokens of this level or a higher one."}
+		if g.Name == "0" {
+			p = phrase{who: "No security level", how: "Keys can be copied from there to any token of the slot."}
+		}
+		if g.Node == "" {
+			return p, nil
+		}
+		p.who, p.noun = p.who+" on %s", "node"
+		return p, []string{g.Node}
+	}
+	return phrase{who: "%s", how: "Has access as " + string(g.Way) + "."}, []string{cmp.Or(g.Name, g.Node)}
+}
+
+func approvals(n int) string {
+	if n == 0 {
+		return "no approval"
+	}
+	return plural(n, "approval")
+}
+
+func nodes(names []string) string {
+	if slices.Contains(names, access.All) {
+		return "every node"
+	}
+	return some(names, "node")
+}
+
+// includedIn names, for some ways, the way whose sentence says more about the same holder.
+var includedIn = map[access.Way]access.Way{access.Node: access.Unattended, access.App: access.AppManual, access.RecoveryCode: access.BackupKey}
+
+// distinct returns the items whose grants are not included in the sentence for another one.
+func distinct[T any](items []T, grant func(T) access.Grant) []T {
+	type holder struct {
+		way                     access.Way
+		name, slot, node, token string
+		removed, viaEscrow      bool
+	}
+	of := func(g access.Grant, way access.Way) holder {
+		return holder{way, g.Name, g.Slot, g.Node, g.Token, g.Removed, g.ViaEscrow}
+	}
+	there := map[holder]bool{}
+	for _, item := range items {
+		g := grant(item)
+		there[of(g, g.Way)] = true
+	}
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool {
+		g := grant(item)
+		return there[of(g, includedIn[g.Way])]
+	})
+}

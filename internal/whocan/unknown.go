@@ -1,0 +1,94 @@
+package whocan
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// unknown returns what Keyferry cannot know about keys with these grants.
+func (m Moment) unknown(grants []access.Grant) []string {
+	var list []string
+	if has(grants, access.Code) {
+		list = append(list, "Who was told a code that people enter.")
+	}
+	if has(grants, access.App) || has(grants, access.Client) {
+		list = append(list, "Who controls a program, or has copied its code or credential.")
+	}
+	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that has been forgotten.", "Who administers the HSMs, and what their own tools allow.")
+	if has(grants, access.RecoveryCode) {
+		list = append(list, "Who has seen the recovery code. Earlier recovery codes and smart cards still open the backups of their time.")
+	}
+	stale := map[string]bool{}
+	for _, g := range grants {
+		if g.Way == access.Node && !g.Removed && (slices.Contains(m.Offline, g.Node) || m.State.Slots[g.Slot].Seats[g.Node].State != cluster.Active) {
+			stale[g.Node] = true
+		}
+	}
+	if len(stale) > 0 {
+		list = append(list, "What has changed on the tokens of "+some(slices.Sorted(maps.Keys(stale)), "node")+" since the slot was closed or the node went offline.")
+	}
+	return list
+}
+
+func has(grants []access.Grant, way access.Way) bool {
+	return slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Way == way })
+}
+
+// notEnforced warns while some member is too old to compare access.
+func notEnforced(s *cluster.State) string {
+	if s.ComparesAccess() {
+		return ""
+	}
+	return "Until all nodes are upgraded, Keyferry does not compare who has access before and after an action, and does not remember removed tokens. " +
+		"Only the policies on known actions apply, so access can grow in other ways."
+}
+
+// copies is what nodes report about a key, in any slot.
+type copies struct {
+	secret      bool
+	holders     []string // nodes, in order
+	extractable []string
+	readable    []string // its value is not sensitive
+}
+
+func copiesOf(s *cluster.State, fp string) (c copies) {
+	for _, slot := range s.Keys {
+		for node, inv := range slot {
+			h, has := inv.Keys[fp]
+			if !has {
+				continue
+			}
+			c.secret, c.holders = h.Class == cluster.SecretKey, append(c.holders, node)
+			if h.Extractable {
+				c.extractable = append(c.extractable, node)
+			}
+			if h.Extractable && !h.Sensitive {
+				c.readable = append(c.readable, node)
+			}
+		}
+	}
+	for _, names := range []*[]string{&c.holders, &c.extractable, &c.readable} {
+		slices.Sort(*names)
+		*names = slices.Compact(*names)
+	}
+	return c
+}
+
+// stays reports whether tokens have the key, and none lets it out.
+func (c copies) stays() bool { return len(c.holders) > 0 && len(c.extractable) == 0 }
+
+// summary says whether those who can use the key can obtain it, too.
+func (c copies) summary() string {
+	switch {
+	case len(c.holders) == 0:
+		return "No token of a current slot is known to have this key."
+	case c.stays():
+		return "The key is not extractable, so its tokens let people use it, but not copy it. Copies from before it was sealed or imported are not affected."
+	case len(c.readable) > 0:
+		return "The key is not marked sensitive on " + some(c.readable, "node") + ", so anyone who can log in to the token there can read it in plaintext."
+	}
+	return "The key is extractable on " + some(c.extractable, "node") + ", so anyone who can log in to the token there can also take a copy."
+}

@@ -1,0 +1,252 @@
+package whocan
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+
+const root = "aa11aa11aa11aa11"
+
+// world has the key root in slot ca, generated and open on so many nodes, with a security officer and a crypto officer.
+func world(nodes int) *cluster.State {
+	s := &cluster.State{Cluster: cluster.Info{ID: "cluster"}, Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{},
+		Accounts: map[string]cluster.Account{}, Policies: map[string]cluster.Policy{}}
+	var names []string
+	for i := range nodes {
+		name := fmt.Sprint("node", i+1)
+		names, s.Nodes[name] = append(names, name), cluster.Node{Name: name, Protocol: cluster.Protocol}
+	}
+	addSlot(s, "ca", root, names...)
+	addAccount(s, "sofie", cluster.SecurityOfficer)
+	addAccount(s, "carl", cluster.CryptoOfficer)
+	return s
+}
+
+func addSlot(s *cluster.State, label, key string, nodes ...string) {
+	s.Slots[label], s.Keys[label] = cluster.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]cluster.Seat{}}, map[string]cluster.Inventory{}
+	for _, node := range nodes {
+		s.Slots[label].Seats[node] = cluster.Seat{Node: node, Serial: label + "-" + node, Mode: cluster.Generated, State: cluster.Active}
+		s.Keys[label][node] = cluster.Inventory{Keys: map[string]cluster.Held{key: {Fingerprint: key, Label: "root", Class: cluster.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}}}
+	}
+}
+
+func addAccount(s *cluster.State, name, role string, slots ...string) {
+	s.Accounts[name] = cluster.Account{Name: name, Roles: []cluster.RoleGrant{{Role: role, Slots: slots}}}
+}
+
+func edit[V any](m map[string]V, name string, change func(*V)) {
+	v := m[name]
+	change(&v)
+	m[name] = v
+}
+
+func editKey(s *cluster.State, change func(*cluster.Held)) {
+	for _, inv := range s.Keys["ca"] {
+		if _, has := inv.Keys[root]; has {
+			edit(inv.Keys, root, change)
+		}
+	}
+}
+
+func addClients(s *cluster.State) {
+	s.SigningClients = map[string]cluster.SigningClient{}
+	for _, name := range []string{"ci", "suspended", "expired", "tls-only"} {
+		s.SigningClients[name] = cluster.SigningClient{Name: name, Slot: "ca", Uses: cluster.KeyKinds(), Until: now.AddDate(1, 0, 0), Suspended: name == "suspended"}
+	}
+	edit(s.SigningClients, "expired", func(c *cluster.SigningClient) { c.Until = now })
+	edit(s.SigningClients, "tls-only", func(c *cluster.SigningClient) { c.Keys = []string{"tls"} })
+}
+
+func addEscrow(s *cluster.State) {
+	addSlot(s, "vault", "bb22", "node2")
+	s.Escrow = cluster.Escrow{Masters: map[string]cluster.MasterKey{"bb22": {Slot: "vault", Label: "master"}}, Keys: map[string]cluster.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}}}
+}
+
+// text has one line for each Line, which begins with the title of its section.
+func text(sections []Section, more ...string) string {
+	for _, s := range sections {
+		for _, l := range s.Lines {
+			more = append(more, s.Title+" | "+l.Who+" | "+l.How+" | "+l.Before)
+		}
+		more = append(more, s.Note)
+	}
+	return strings.Join(more, "\n")
+}
+
+func (a Answer) text() string { return text(a.Sections, append(a.Unknown, a.Summary, a.Warning)...) }
+
+// says checks that a text has each part, and not those that begin with "!".
+func says(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if part, not := strings.CutPrefix(part, "!"); strings.Contains(text, part) == not {
+			t.Errorf("%q is there: %t, in\n%s", part, not, text)
+		}
+	}
+}
+
+func TestKey(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		change  func(s *cluster.State)
+		offline []string
+		want    []string
+	}{
+		{name: "plain", change: func(*cluster.State) {}, want: []string{
+			"People | As crypto officer: carl | Can work with the key through Keyferry. Signing a certificate needs no approval.", "People | As security officer: sofie",
+			"Nodes | Root on node1, node2 and node3 | Can use the key at any time", "Root on any node of the cluster", "is extractable on node1, node2 and node3", "before an import",
+			"!whenever the slot is open", "!Until all nodes", "!Backups |", "!Who was told"}},
+		{name: "accounts", change: func(s *cluster.State) {
+			addAccount(s, "barred", cluster.CryptoOfficer)
+			addAccount(s, "elsewhere", cluster.CryptoOfficer, "test")
+			addAccount(s, "disabled", cluster.SecurityOfficer)
+			edit(s.Accounts, "disabled", func(a *cluster.Account) { a.Disabled = true })
+			edit(s.Slots, "ca", func(slot *cluster.Slot) {
+				slot.Partition = cluster.Partition{Version: 1, Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}}
+			})
+			s.Policies["certificate.issue"] = cluster.Policy{Needs: 2}
+		}, want: []string{"Signing a certificate needs 2 approvals", "Accounts: carl |", "Allowed uses: new CA keys |", "!barred", "!elsewhere", "!disabled"}},
+		{name: "closed and offline", offline: []string{"node3"}, change: func(s *cluster.State) {
+			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.State = cluster.Manual, cluster.Down })
+			edit(s.Slots["ca"].Seats, "node2", func(seat *cluster.Seat) { seat.Mode, seat.Kept = cluster.Manual, true })
+		}, want: []string{"Anyone who knows the code on node1 and node2 |", "Root on node1 (closed now) | Can use the key whenever the slot is open", "Root on node2 and node3 (offline) | Can use the key at any time",
+			"Who was told a code", "tokens of node1 and node3 since"}},
+		{name: "custodians", change: func(s *cluster.State) {
+			edit(s.Slots, "ca", func(slot *cluster.Slot) {
+				slot.Custody = []cluster.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []cluster.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
+					{Generation: 2, Threshold: 2, Shares: []cluster.Share{{Account: "d"}, {Account: "e"}}}}
+			})
+			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.Generation = cluster.Shared, 1 })
+		}, want: []string{"Holders of codes | Any 2 of a, b and c |", "It opens the slot on node1.", "All of d and e", "No token has this code now."}},
+		{name: "programs", change: func(s *cluster.State) {
+			addClients(s)
+			s.Apps = map[string]cluster.App{"ejbca": {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Manual: true}}, "no-code": {Slots: []string{"ca"}}}
+		}, want: []string{"As signing client: ci (until 2031-01-01) |", "As application: ejbca | Gets the code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
+		{name: "secret", change: func(s *cluster.State) {
+			addClients(s)
+			editKey(s, func(h *cluster.Held) { h.Class, h.Sensitive = cluster.SecretKey, false })
+		}, want: []string{"in plaintext", "!signing client", "!Signing a certificate"}},
+		{name: "sealed", change: func(s *cluster.State) {
+			editKey(s, func(h *cluster.Held) { h.Extractable = false })
+			delete(s.Keys["ca"]["node3"].Keys, root)
+			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
+		}, want: []string{"is not extractable", "Nodes | Root on node1 and node2 |", "If the key is copied to the other tokens | Root on node3", "only from an earlier copy",
+			"from a backup alone", "New backups do not contain the key", "Earlier recovery codes"}},
+		{name: "cards", change: func(s *cluster.State) {
+			s.Backup.Code.Public = []byte{1}
+			s.Backup.Cards = cluster.BackupCards{Need: 2, Known: []cluster.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
+		}, want: []string{"Any 2 of the smart cards of ann and ben", "Can read the codes that nodes store", "!backup alone", "!spare"}},
+		{name: "other slot", change: func(s *cluster.State) {
+			addSlot(s, "test", root, "node1")
+			addAccount(s, "tess", cluster.CryptoOfficer, "test")
+		}, want: []string{"Through slot test | As crypto officer: tess |", "Through slot test | Root on node1 |", "People | As crypto officer: carl |", "!test | As security"}},
+		{name: "removed", change: func(s *cluster.State) {
+			s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Former: cluster.Former{Keys: map[string]cluster.FormerKey{root: {}},
+				Tokens: []cluster.FormerToken{{Node: "node8", Serial: "08", Mode: cluster.Manual}, {Node: "node9", Serial: "09", Mode: cluster.Generated}}}}}
+		}, want: []string{"Removed tokens | Anyone who knows the code of 08 on node8", "Root at 09 on node9 | Can use the key if it is still on the token. The node may still store the code."}},
+		{name: "escrow without a policy", change: addEscrow, want: []string{"Nobody can request a recovery yet", "Escrow | Root on node2 | Can open the copy in escrow at any time"}},
+		{name: "escrow", change: func(s *cluster.State) {
+			addEscrow(s)
+			s.Policies["escrow.recover"] = cluster.Policy{Needs: 1, Role: cluster.SecurityOfficer}
+		}, want: []string{"Escrow | An officer, approved by 1 of sofie |", `master escrow key "master"`}},
+		{name: "older node", change: func(s *cluster.State) { edit(s.Nodes, "node2", func(n *cluster.Node) { n.Protocol = 3 }) }, want: []string{"Until all nodes are upgraded"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := world(3)
+			c.change(s)
+			a := Moment{s, now, c.offline}.Key("ca", root)
+			says(t, a.text(), c.want...)
+			if a.Enforced != (c.name != "older node") {
+				t.Errorf("enforced: %t", a.Enforced)
+			}
+		})
+	}
+}
+
+func TestSlot(t *testing.T) {
+	s := world(2)
+	addClients(s)
+	addEscrow(s)
+	says(t, Moment{State: s, Now: now}.Slot("ca").text(), "Can use the keys at any time", "ci (until 2031-01-01) and tls-only", "limited to some of the keys", "Escrow | Root on node2", "!suspended")
+	says(t, Moment{State: s, Now: now}.Slot("vault").text(), "!Escrow |")
+	if got := Absent(s, "ca", "root"); len(got) != 1 || got[0] != root || len(Absent(s, "vault", "root"))+len(Absent(s, "ca", root[:7])) > 0 {
+		t.Errorf("keys in escrow with the label root: %q", got)
+	}
+}
+
+// TestPlannedSize wants no more lines for 100 nodes and 200 accounts than for a few, and no name lost.
+func TestPlannedSize(t *testing.T) {
+	s := world(100)
+	for i := range 199 {
+		addAccount(s, fmt.Sprint("officer", i), cluster.CryptoOfficer)
+	}
+	a, small := Moment{State: s, Now: now}.Key("ca", root), Moment{State: world(2), Now: now}.Key("ca", root)
+	says(t, a.text(), "As crypto officer: 200 accounts", "Root on 100 nodes")
+	if strings.Count(a.text(), "\n") != strings.Count(small.text(), "\n") || len(a.Sections[0].Lines[0].Names) != 200 || len(a.Sections[1].Lines[0].Names) != 100 {
+		t.Errorf("%+v", a.Sections)
+	}
+}
+
+// TestEveryWay fails for a way that has no sentence of its own.
+func TestEveryWay(t *testing.T) {
+	source, err := os.ReadFile("../access/grant.go")
+	ways := regexp.MustCompile(`Way = "(.*?)"`).FindAllSubmatch(source, -1)
+	if err != nil || len(ways) < 10 {
+		t.Fatalf("%d ways: %v", len(ways), err)
+	}
+	for _, way := range ways {
+		if p, _ := (wording{keys: "the key"}).say(access.Grant{Way: access.Way(way[1])}); strings.HasPrefix(p.how, "Has access as") {
+			t.Errorf("%s has no sentence", way[1])
+		}
+	}
+}
+
+func TestRequest(t *testing.T) {
+	file := cluster.Delivery{Kind: cluster.DeliverFile, Owner: "ejbca"}
+	for _, c := range []struct {
+		name string
+		cmd  cluster.Command
+		want []string
+	}{
+		{"nothing", &cluster.RemoveApp{Name: "ejbca"}, []string{"Nobody is added", "!|"}},
+		{"account", &cluster.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}},
+			[]string{"Keys in all slots | As crypto officer: nina |", "!Keys in slot", "!more"}},
+		{"account for one slot", &cluster.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"vault"}}}},
+			[]string{"Keys in slot vault | As crypto officer: nina |", "!all slots"}},
+		{"policy", &cluster.RemovePolicy{Act: "certificate.issue"}, []string{"needs no approval. | Can work with the keys through Keyferry. Signing a certificate needs 1 approval."}},
+		{"another owner of a file", &cluster.PutApp{App: cluster.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Owner: "carl"}}},
+			[]string{"Keys in slot ca | As application: ejbca | Gets the code on every node", "other settings"}},
+		{"mode", &cluster.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: cluster.Manual}, []string{"Keys in slot ca | Anyone who knows the code on node1 |"}},
+		{"recovery", &cluster.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root, Label: "root"})},
+			[]string{"Keys from slot ca, in slot vault | As crypto officer: vera |", "!carl"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := world(2)
+			addEscrow(s)
+			addAccount(s, "vera", cluster.CryptoOfficer, "vault")
+			s.Apps = map[string]cluster.App{"ejbca": {Name: "ejbca", Slots: []string{"ca"}, Delivery: file}}
+			s.Policies["certificate.issue"] = cluster.Policy{Act: "certificate.issue", Needs: 1, Role: cluster.SecurityOfficer}
+			data, err := json.Marshal(c.cmd)
+			if err != nil {
+				t.Fatal(err)
+			}
+			a := cluster.Approval{Kind: c.cmd.Kind(), Data: data, Node: "node1", Asker: cluster.Actor{Kind: cluster.ByAccount, Name: "sofie"}, Created: now}
+			o := Request(s, a)
+			says(t, text(o.Sections, o.Summary), c.want...)
+
+			edit(s.Nodes, "node2", func(n *cluster.Node) { n.Protocol = 3 })
+			o = Request(s, a)
+			says(t, o.Summary+o.Warning, "Until all nodes are upgraded", "!Nobody")
+		})
+	}
+}
