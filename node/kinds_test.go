@@ -74,6 +74,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 		newSlot(t, members[:1], "recovered", cluster.Generated)
 		allowEscrow(t, a, "vault")
 		carl, vera := newPerson(t, a, "carl", cluster.CryptoOfficer), newPerson(t, a, "vera", cluster.Auditor)
+		sofie := newPerson(t, a, "sofie", cluster.SecurityOfficer) // the node opens that slot alone, unlike the one that the keys are from
 		newPerson(t, a, "otto", cluster.Auditor)
 		_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
 		if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, cluster.Auditor, nil)); err != nil {
@@ -85,7 +86,8 @@ func TestEveryKindEveryWay(t *testing.T) {
 				continue
 			}
 			listed := a.State().Escrow.Keys[fp].Label
-			job, err := recovered(t, a, carl, escrow.Recovery{Key: listed, Slot: "recovered"}, vera)
+			nodetest.Eventually(t, "the copy of "+listed+" is verified", func() bool { return a.State().EscrowVerdict(a.State().Escrow.Keys[fp]).Good() })
+			job, err := recovered(t, a, carl, escrow.Recovery{Key: listed, Slot: "recovered"}, vera, sofie)
 			if _, err := finish(t, a, job, err); err != nil || listed == "" {
 				t.Errorf("%q, listed as %q: %v", label, listed, err)
 			}
