@@ -162,7 +162,7 @@ func (g grounds) places(slot Slot) []access.Grant {
 func (s Slot) tokens() (grants []access.Grant) {
 	for _, node := range sorted(s.Seats) {
 		seat := s.Seats[node]
-		token := tokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Waited: seat.Waits})
+		token := tokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Waited: seat.Waits})
 		if s.shares(seat) {
 			token = token[:1] // the split says who has its code
 		}
@@ -223,10 +223,10 @@ func (s Slot) formerPlaces() (grants []access.Grant) {
 // tokenGrants returns the grant for the node of a token, and then those for its code.
 func tokenGrants(t FormerToken) (grants []access.Grant) {
 	ways := []access.Way{access.Node}
-	switch t.Mode {
-	case Manual:
+	switch {
+	case t.Mode == Manual || t.Adopted:
 		ways = append(ways, access.Code)
-	case Shared:
+	case t.Mode == Shared:
 		ways = append(ways, access.Custodians)
 	}
 	if t.Mode == Generated || t.Kept {

@@ -21,16 +21,17 @@ func (f Former) IsZero() bool { return len(f.Tokens) == 0 && len(f.Keys) == 0 }
 
 // A FormerToken is a token that has left its slot.
 type FormerToken struct {
-	Node   string    `json:"node"`
-	Module string    `json:"module"`
-	Serial string    `json:"serial"` // empty once the token was initialized again
-	Mode   string    `json:"mode"`
-	Kept   bool      `json:"kept,omitempty"` // see CodeFacts
-	Level  int       `json:"level,omitempty"`
-	Waited bool      `json:"waited,omitempty"` // it never took part, so nobody has agreed to its guards
-	Keys   int       `json:"keys"`             // how many it had
-	Listed bool      `json:"listed,omitempty"` // its node had reported all of them
-	Time   time.Time `json:"time"`             // when it left
+	Node    string    `json:"node"`
+	Module  string    `json:"module"`
+	Serial  string    `json:"serial"` // empty once the token was initialized again
+	Mode    string    `json:"mode"`
+	Kept    bool      `json:"kept,omitempty"`    // see CodeFacts
+	Adopted bool      `json:"adopted,omitempty"` // see Seat
+	Level   int       `json:"level,omitempty"`
+	Waited  bool      `json:"waited,omitempty"` // it never took part, so nobody has agreed to its guards
+	Keys    int       `json:"keys"`             // how many it had
+	Listed  bool      `json:"listed,omitempty"` // its node had reported all of them
+	Time    time.Time `json:"time"`             // when it left
 }
 
 // A FormerKey is a key that a slot had.
@@ -60,7 +61,7 @@ func (s *State) retired(slot Slot, node string, m Meta) Slot {
 	if s.Protocol() < protocolAccess {
 		return slot
 	}
-	slot.Former.Tokens = append(slot.Former.without(node, seat.Serial), FormerToken{Node: node, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept,
+	slot.Former.Tokens = append(slot.Former.without(node, seat.Serial), FormerToken{Node: node, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted,
 		Level: seat.Level, Waited: seat.Waits, Keys: len(held.Keys), Listed: !held.Reported.IsZero(), Time: m.Time})
 	keys := formerKeys(maps.Clone(slot.Former.Keys))
 	for fp, h := range held.Keys {
@@ -134,7 +135,9 @@ func (s *State) shelve(slot Slot) {
 		keys.add(fp, FormerKey{Label: k.Label, Use: k.Use, Deleted: true})
 	}
 	slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys
-	guarded := func(t FormerToken) bool { return !t.Listed || t.Mode != Generated || t.Level > LevelSoftware }
+	guarded := func(t FormerToken) bool {
+		return !t.Listed || t.Mode != Generated || t.Adopted || t.Level > LevelSoftware
+	}
 	if len(keys) == 0 && slot.Partition.Version == 0 && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
 		return
 	}

@@ -63,13 +63,21 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	})
 }
 
-// brought returns a seat as it is judged when it replaces old. A generated code does not end the wait of a token whose code people
-// had: they may have its SO PIN, or a session that is still open.
-func (s *State) brought(seat, old Seat) Seat {
-	if s.Protocol() >= protocolAccess && old.Serial == seat.Serial && old.Mode == Manual && seat.Mode == Generated {
-		seat.Mode, seat.Kept = Manual, true
+// adopted reports whether a seat that replaces old is Adopted: its code was changed from one that people had, and not as those have
+// decided who decide about codes.
+func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
+	if s.Protocol() < protocolAccess || seat.Mode != Generated {
+		return false
 	}
-	return seat
+	if old.Serial != seat.Serial || old.Mode != Manual {
+		return seat.Adopted
+	}
+	for _, act := range s.Acts {
+		if act.Node == m.Node && act.Object == "slot/"+label && (act.Act == slotSetMode || slices.Contains(act.Passed.Items(), slotSetMode)) {
+			return false
+		}
+	}
+	return s.CoveredAct(slotSetMode) || Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil
 }
 
 // officersActs are what only security officers decide about a token and the keys that it brings.
@@ -113,6 +121,7 @@ func (c *AdmitSeat) apply(s *State, _ Meta) error {
 	case !seat.Waits:
 		return refuse("takes-part", c.Node, c.Slot)
 	}
+	seat.Adopted = false
 	s.takePart(slot, seat)
 	return nil
 }

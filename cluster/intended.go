@@ -26,14 +26,12 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 	switch {
 	case c.Act == slotCreate:
 		put := PutSeat{Slot: c.Slot, Seat: Seat{Module: c.Module, Serial: cmp.Or(c.Token, unknownToken), Mode: c.Mode, CodeFacts: CodeFacts{Kept: c.Kept}}}
-		if c.Token != "" && !c.Reclaims && c.Mode == Generated { // a new code does not lock out those who had the old one: see State.brought
-			put.Seat.Mode, put.Seat.Kept = Manual, true
-		}
 		s.Acts = map[string]Act{"": c.running(s, m)}
 		slot, seat, err := put.place(s, m)
 		if err != nil {
 			return nil
 		}
+		seat.Adopted = c.Mode == Generated && (seat.Adopted || c.Token != "" && !c.Reclaims)
 		return append(s.joining(slot, seat), s.sharing(slot, seat)...)
 	case !there:
 		return nil

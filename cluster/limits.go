@@ -280,4 +280,3 @@ const (
 	maxFormerTokens = 1000
 	maxFormerKeys   = 5 * maxKeys
 )
-

@@ -173,7 +173,7 @@ func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 	*slot = s.inheriting(*slot, origins)
 	for _, origin := range origins {
 		if t, known := origin.Former.token(seat.Module, seat.Serial); known {
-			seat.Level = t.Level
+			seat.Level, seat.Adopted = t.Level, t.Adopted
 			return
 		}
 	}

@@ -250,11 +250,12 @@ func TestRenamingWidens(t *testing.T) {
 // formerAll sets what no command of the test histories leaves behind.
 func formerAll(s *State) {
 	from := ListOf("old@1")
-	former := Former{Tokens: []FormerToken{{Node: "node9", Module: "hsm", Serial: "900", Mode: Manual, Kept: true, Level: 3, Waited: true, Keys: 1, Listed: true, Time: epoch}},
+	former := Former{Tokens: []FormerToken{{Node: "node9", Module: "hsm", Serial: "900", Mode: Manual, Kept: true, Adopted: true, Level: 3, Waited: true, Keys: 1, Listed: true, Time: epoch}},
 		Keys: map[string]FormerKey{"key-9": {Label: "root", Use: UseCA, Deleted: true}}}
 	slot := s.Slots["payments"]
 	seat := slot.Seats["node1"]
 	seat.From = from
+	seat.Adopted = true
 	slot.Seats, slot.Former = with(slot.Seats, "node1", seat), former
 	s.Slots = with(s.Slots, slot.Label, slot)
 	s.Removed = with(s.Removed, "old@1", Slot{Label: "old", Created: epoch, Former: former})

@@ -43,6 +43,10 @@ type Seat struct {
 
 	Waits bool `json:"waits,omitempty" since:"3"` // no keys go there or leave it before somebody has let it take part: see guards.go
 
+	// Adopted marks a token in generated mode that somebody has brought, until a security officer accepts it. It counts as one whose code
+	// people have: they may have its SO PIN, or a session that is still open.
+	Adopted bool `json:"adopted,omitempty" since:"4"`
+
 	Level    int  `json:"level,omitempty" since:"3"`    // how well the token guards its keys, 1 to 3; 0: nobody has said: see levels.go
 	Software bool `json:"software,omitempty" since:"3"` // its keys are files, as the node says, so Level is 1
 
@@ -106,7 +110,7 @@ const (
 // the slot.
 type PutSeat struct {
 	Slot string `json:"slot"`
-	Seat Seat   `json:"seat"`           // Node, Since, By, Waits and Level are set by apply
+	Seat Seat   `json:"seat"`           // Node, Since, By, Waits, Adopted and Level are set by apply
 	Sync string `json:"sync,omitempty"` // mode of the SyncPolicy of a slot that this makes; empty: ByHand
 }
 
@@ -137,7 +141,8 @@ func (c *PutSeat) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	seat.Waits = (!seated || old.Serial != seat.Serial || old.Waits) && s.mustWait(slot, s.brought(seat, old), m)
+	seat.Adopted = s.adopted(c.Slot, seat, old, m)
+	seat.Waits = (!seated || old.Serial != seat.Serial || old.Waits) && s.mustWait(slot, seat, m)
 	if seat.Mode != Shared && old.Mode == Shared {
 		slot.leaves(m.Node)
 	}
@@ -152,7 +157,7 @@ func (c *PutSeat) apply(s *State, m Meta) error {
 // place returns the seat as it is to be, and its slot, which does not have it yet.
 func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 	seat := c.Seat
-	seat.Node, seat.Since, seat.By, seat.Level = m.Node, m.Time, m.Actor.String(), 0
+	seat.Node, seat.Since, seat.By, seat.Level, seat.Adopted = m.Node, m.Time, m.Actor.String(), 0, false
 	slot, there := s.Slots[c.Slot]
 	for _, label := range sorted(s.Slots) {
 		if other, ok := s.Slots[label].Seats[m.Node]; ok && label != c.Slot && other.Serial == seat.Serial {
@@ -167,7 +172,7 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 		seat.Since = old.Since
 	}
 	if seated && old.Serial == seat.Serial {
-		seat.Level, seat.From = old.Level, old.From
+		seat.Level, seat.From, seat.Adopted = old.Level, old.From, old.Adopted
 		return slot, seat, nil
 	}
 	created, _ := s.creation(c.Slot, m.Node)
