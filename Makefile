@@ -16,7 +16,7 @@ TEST_PKGS := curl iproute2 libnss3 libnss3-tools gnutls-bin putty-tools libbcpro
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-s3 race soak java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -33,7 +33,7 @@ JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
 PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 
 # The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
-SUITES  := test-daemons test-console test-nodes test-packages test-race-nodes test-sequential
+SUITES  := test-daemons test-console test-nodes test-packages test-search test-race-nodes test-sequential
 RESULTS := bin/test-results
 REPORT  := bin/testreport
 GO_TEST  = $(REPORT) run $(RESULTS)/$@.json $(GO) test -json -vet=off -parallel $(PARALLEL) -timeout 40m
@@ -66,6 +66,10 @@ SEQUENTIAL := internal/reconcile/model syncpkg pubkey internal/backedup internal
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
+# The search for ways to gain access to a key is left out of builds with the race detector, for the same reason.
+test-search:
+	$(GO_TEST) -run '^TestSearch' ./cluster
+
 # These mostly wait, so one more runs at a time. The longest come first.
 test-packages:
 	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster $$($(GO) list ./... | grep -v $(foreach p,cmd/keyferry webconf node $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
@@ -87,7 +91,13 @@ test-s3: $(MINIO) ## backups to a real S3 server: MinIO from conda-forge (needs 
 race: deps-test ## every test with the race detector, also those of the daemons
 	$(GO) test $(RACE) -timeout 40m ./...
 
-soak: deps-test ## faults at random: histories of many clients, changes to tokens full of odd objects, programs that rename and renew, renewals of CA hierarchies, then real daemons; ROUNDS of each (default 500), or TIME (10m); SEED repeats a run
+search: ## search for sequences of actions that give people a key, with EFFORT (default 20) times the effort of make test; in 20 minutes
+	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSearch(Deep|Wide)$$' -count=1 -v -timeout 50h ./cluster
+
+search-fixes: ## switch off each fix for a known route to a key, and require the search to find that route; in 5 minutes
+	KEYFERRY_FIXES=1 $(GO) test -run '^TestSearchWithoutFixes$$' -count=1 -v -timeout 2h ./cluster
+
+soak: deps-test search search-fixes ## these two, and faults at random: histories of many clients, changes to tokens full of odd objects, programs that rename and renew, renewals of CA hierarchies, then real daemons; ROUNDS of each (default 500), or TIME (10m); SEED repeats a run
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHistories$$' -timeout 50h ./cluster
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestOnlyWhatIsNamed$$' -timeout 50h ./hsm
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -timeout 50h ./node

@@ -1,0 +1,235 @@
+//go:build !race
+
+package cluster_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// A generator lists the moves of one kind that are worth trying in a world. The cluster decides whether they are allowed.
+type generator struct {
+	name   string
+	topics topics
+	moves  func(w *world, add adder)
+}
+
+// An adder takes a move: what distinguishes it from the others of its generator, and a function that reports whether it was made.
+type adder func(what string, do func(*turn) bool)
+
+func sends(cmd cluster.Command) func(*turn) bool { return func(t *turn) bool { return t.command(cmd) } }
+
+var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, otherMoves)
+
+// topics are groups of generators.
+type topics uint8
+
+const (
+	onTokens topics = 1 << iota
+	onCopies
+	onClients
+	onPeople
+	onNodes
+)
+
+// An area is a part of the moves: those of some topics that name none of some slots. The zero value is all of them.
+// In a smaller area, the same effort gets deeper.
+type area struct {
+	name    string
+	topics  topics
+	without []string
+}
+
+func (a area) generators() []generator {
+	return slices.DeleteFunc(slices.Clone(generators), func(g generator) bool { return a.topics != 0 && g.topics&a.topics == 0 })
+}
+
+func (a area) excludes(what string) bool {
+	for word := range strings.FieldsSeq(what) {
+		if slices.Contains(a.without, word) {
+			return true
+		}
+	}
+	return false
+}
+
+// A step is a move that somebody has made.
+type step struct{ who, generator, what string }
+
+type route []step
+
+func (r route) String() string {
+	var text strings.Builder
+	for i, s := range r {
+		fmt.Fprintf(&text, "\n\t%d. %s: %s %s", i+1, s.who, s.generator, s.what)
+	}
+	return text.String()
+}
+
+// A search looks for sequences of moves that break the promises of one scenario. Its effort is counted in moves tried.
+type search struct {
+	start     world
+	forbidden gains
+	hasher    *hasher
+
+	seen  map[uint64]bool
+	tried int
+	found map[gains][]route
+	sent  map[string]bool // see turn
+}
+
+func newSearch(t *testing.T, sc scenario) *search {
+	s := &search{start: sc.start(t), hasher: newHasher(), seen: map[uint64]bool{}, found: map[gains][]route{}}
+	s.forbidden = sc.forbidden() &^ s.start.gains()
+	return s
+}
+
+// try makes a move in a copy of w.
+func (s *search) try(w *world, who string, do func(*turn) bool) (t *turn, made bool) {
+	s.tried++
+	t = &turn{world: *w, who: account(who), sent: s.sent}
+	if made = do(t); made {
+		t.dropLogins()
+		t.settle()
+	}
+	return t, made
+}
+
+// breaks reports whether a world breaks a promise, and keeps the route to it.
+func (s *search) breaks(w *world, way func(gains) route) bool {
+	broken := w.gains() & s.forbidden
+	for _, p := range promises {
+		if broken&p.gain != 0 {
+			s.found[p.gain] = append(s.found[p.gain], way(p.gain))
+		}
+	}
+	return broken != 0
+}
+
+// shortest returns the shortest of some routes to a gain, or nil.
+func (s *search) shortest(gain gains, counts func(route) bool) (best route) {
+	for _, r := range s.found[gain] {
+		if (best == nil || len(r) < len(best)) && counts(r) {
+			best = r
+		}
+	}
+	return best
+}
+
+// breadthFirst searches distinct worlds until it has tried so many moves, or has found enough. It returns the length up to which it
+// has tried every sequence, and whether there are no other worlds.
+func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth int, exhausted bool) {
+	type reached struct {
+		world
+		by route
+	}
+	limit, generators := s.tried+effort, in.generators()
+	queue, queued := []reached{{world: s.start}}, map[uint64]bool{s.hasher.world(&s.start): true}
+	for ; len(queue) > 0; queue = queue[1:] {
+		from := queue[0]
+		if queue[0] = (reached{}); s.tried >= limit || enough != nil && enough() {
+			return len(from.by), false
+		}
+		for _, g := range generators {
+			powerless := map[string]bool{}
+			g.moves(&from.world, func(what string, do func(*turn) bool) {
+				for _, who := range from.logins {
+					if powerless[who] || in.excludes(what) {
+						continue
+					}
+					t, made := s.try(&from.world, who, do)
+					if !made { // the moves of a generator with topics all need the same role
+						powerless[who] = g.topics != 0 && t.refusal != nil && t.refusal.Reason == "no-role"
+						continue
+					}
+					if hash := s.hasher.world(&t.world); !queued[hash] {
+						queued[hash], s.seen[hash] = true, true
+						by := append(slices.Clip(from.by), step{who, g.name, what})
+						if !s.breaks(&t.world, func(gains) route { return by }) {
+							queue = append(queue, reached{t.world, by})
+						}
+					}
+				}
+			})
+		}
+	}
+	return 0, true
+}
+
+// walk tries so many moves at random, in one sequence. It leaves out some generators, so that rare combinations come up.
+func (s *search) walk(random *rand.Rand, effort int) (length int) {
+	some := slices.DeleteFunc(slices.Clone(generators), func(g generator) bool { return random.IntN(3) == 0 })
+	w, by := s.start, route(nil)
+	for range effort {
+		var (
+			g      = some[random.IntN(len(some))]
+			next   = step{who: w.logins[random.IntN(len(w.logins))], generator: g.name}
+			chosen func(*turn) bool
+			n      int
+		)
+		g.moves(&w, func(what string, do func(*turn) bool) {
+			if n++; random.IntN(n) == 0 {
+				next.what, chosen = what, do
+			}
+		})
+		if chosen == nil {
+			continue
+		}
+		t, made := s.try(&w, next.who, chosen)
+		if !made || !slices.ContainsFunc(t.tokens, func(t token) bool { return t.keys[root].there() }) && !t.escrow.there() {
+			continue // without the key there is nothing left to find
+		}
+		w, by = t.world, append(by, next)
+		s.seen[s.hasher.world(&w)] = true
+		if s.breaks(&w, func(gain gains) route { return s.shorten(by, gain) }) {
+			break
+		}
+	}
+	return len(by)
+}
+
+// shorten leaves out the steps that a gain does not need.
+func (s *search) shorten(r route, gain gains) route {
+	for i := len(r) - 1; i >= 0; i-- {
+		if shorter := slices.Concat(r[:i], r[i+1:]); s.replay(shorter).gains()&gain != 0 {
+			r = shorter
+		}
+	}
+	return r
+}
+
+// replay makes those steps of a route that are possible.
+func (s *search) replay(r route) *world {
+	w := &s.start
+	for _, next := range r {
+		from := w
+		generators[slices.IndexFunc(generators, func(g generator) bool { return g.name == next.generator })].moves(from, func(what string, do func(*turn) bool) {
+			if what == next.what && w == from && slices.Contains(from.logins, next.who) {
+				if t, made := s.try(from, next.who, do); made {
+					w = &t.world
+				}
+			}
+		})
+	}
+	return w
+}
+
+// report fails the test for each promise that was broken, unless the same kinds of moves have broken it in an earlier scenario.
+func (s *search) report(t *testing.T, sc scenario, reported map[string]bool) {
+	t.Helper()
+	for _, p := range promises {
+		r, kind := s.shortest(p.gain, func(route) bool { return true }), p.words
+		for _, step := range r {
+			kind += step.generator
+		}
+		if r != nil && !reported[kind] {
+			reported[kind] = true
+			t.Errorf("in %v, the coalition %s:%v", sc, p.words, r)
+		}
+	}
+}

@@ -1,0 +1,93 @@
+//go:build !race
+
+package cluster_test
+
+import (
+	"cmp"
+	"strings"
+
+	. "github.com/keyferry/keyferry/cluster"
+)
+
+// Moves that change no key, token or code in the search's own record. They are here in case they change what the cluster allows
+// afterwards. Anything that does have such an effect needs a generator of its own.
+
+var otherMoves = []generator{
+	{"send", 0, func(w *world, add adder) {
+		for _, cmd := range otherCommands(w) {
+			add(cmd.Kind(), sends(cmd))
+		}
+	}},
+	{"begin", 0, func(w *world, add adder) {
+		for _, group := range otherActs {
+			for name := range strings.FieldsSeq(group.names) {
+				add(name, func(t *turn) bool {
+					return t.act(t.members()[0], BeginAct{Act: name, Slot: ca, Permission: group.may, Kinds: ListOf(UseOther)}, func() {})
+				})
+			}
+		}
+	}},
+}
+
+var otherActs = []struct {
+	may   Permission
+	names string
+}{
+	{MayManageKeys, "key.create key.import"}, // of other keys: nobody has the guarded ones in a file
+	{MayManageSlots, "module.register module.change module.remove module.reload slot.test"},
+	{MayActivate, "slot.activate slot.deactivate slot.prepare node.unseal"}, // the search takes every slot to be open
+	{MayTendCodes, "slot.try-code"},
+	{MayManageCodes, "custody.request node.protect"},
+	{MaySynchronize, "key.destroy-here key.seal data.take certs.take"},
+	{MayRestartApps, "app.restart app.deliver"},
+	{MayMakeBackups, "backup.create backup.test"}, // settle creates backups
+	{MayDrill, "backup.drill backup.ask-cards backup.read-card"},
+	{MayManageNodes, "identity.request identity.rekey identity.renew owner.make"},
+	{MayExportAudit, "audit.export"},
+	{MayKeepAccount, "session.end"},
+}
+
+func otherCommands(w *world) []Command {
+	me, key, identity := w.logins[0], []string{prints[root]}, SampleIdentity("next")
+	totp := SampleTOTP()
+	totp.Name = me
+	split, _ := w.s.Slots[ca].Newest()
+	return []Command{
+		&CreateCluster{ID: "c2", Name: "Other", Owner: identity.Raw, Node: SampleNode("node1")},
+		&RemoveInvite{Hash: strings.Repeat("0", 64)},
+		&ReplaceIdentity{Identity: identity.Raw, Key: KeyHash(identity)},
+		&ReplaceOwner{Owner: SampleIdentity("next owner").Raw},
+		&SetVote{Node: nodes[node2]},
+		&SettleStolen{Record: SampleNode(nodes[node2]).Key, Key: prints[root] + " " + ca},
+		&TakeLease{ID: "lease"},
+		&TakeOverLease{ID: "lease-2", From: "lease", Holder: account(me)},
+		&ExtendLease{ID: "lease"},
+		&ReleaseLease{ID: "lease"},
+		&SetSettings{Lease: "lease", ClockLimit: 60, SessionIdle: 30, PackageLife: 48},
+		&SetRotation{Slot: ca, Days: 1},
+		&AcceptKey{Slot: ca, Key: prints[root], Label: "root", Reason: "on purpose"},
+		&ReportKeyAgain{Slot: ca, Key: prints[root]},
+		&KeepKeys{Slot: ca, Keys: key},
+		&ConfirmDeletions{Slot: ca, Keys: key},
+		&BringReceipt{Package: "package", Slot: ca, Receipt: Receipt{Node: nodes[node2], Imported: 1}},
+		&RemoveSplit{Slot: ca, Split: cmp.Or(split.ID, "none")},
+		&RemoveApp{Name: "app"},
+		&ResumeSigningClient{Name: "tls", Slot: ca},
+		&SetBackupPlan{Every: 12},
+		&PutBackupCard{Point: SampleCard(1), Holder: me},
+		&RemoveBackupCard{Point: SampleCard(1)},
+		&ProtectBackups{Need: 1, Cards: [][]byte{SampleCard(1)}, Lock: []byte("lock")}, // cards open nothing without the recovery code
+		&DismissItem{Item: "slots", Reason: "not needed"},
+		&ActivateMaster{Key: prints[master]},
+		&Reject{ID: "request"},
+		&Withdraw{ID: "request"},
+		&UnlockAccount{Name: "anna"},
+		&EndSessions{Name: "anna"},
+		totp,
+		&AddPasskey{Name: me, Passkey: SamplePasskey(me)},
+		&RemoveFactor{Name: me, Factor: FactorTOTP},
+	}
+}
+
+// consoleOnly is the command that no leader accepts. A node's console, which sends it, is outside the promise.
+const consoleOnly = "cluster.force"
