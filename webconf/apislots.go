@@ -25,26 +25,34 @@ type slotsAnswer struct {
 	Node  string         `json:"node"` // this one
 	Here  []slots.View   `json:"here"`
 	Slots []cluster.Slot `json:"slots"` // of the whole cluster, by label
+
+	Removed []slots.Removed `json:"removed"` // slots and tokens whose guards are remembered
 }
 
 func apiSlots(c *call) (slotsAnswer, error) {
 	slots := c.m.State().Slots
-	a := slotsAnswer{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []cluster.Slot{}}
+	a := slotsAnswer{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []cluster.Slot{}, Removed: c.m.Slots.Removed("")}
 	for _, label := range slices.Sorted(maps.Keys(slots)) {
 		a.Slots = append(a.Slots, slots[label])
 	}
 	return a, nil
 }
 
-func apiNewSlot(c *call, n slots.NewSlot) (slots.View, error) {
+type createdSlot struct {
+	slots.View
+	Resumed string `json:"resumed,omitempty"` // see slots.Resumed
+}
+
+func apiNewSlot(c *call, n slots.NewSlot) (createdSlot, error) {
 	n.Label = strings.TrimSpace(n.Label)
-	if n.Serial == "" && !c.m.Slots.KeepsCode(n.Label, "") { // else it depends on what is on the token
+	if n.Serial == "" && !c.m.Slots.Return(c.Request().Context(), n).KeepsCode { // else it depends on what is on the token
 		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.m.State(), n.Label))
 	}
 	if err := c.m.Slots.Create(c.Request().Context(), c.actor, n); err != nil {
-		return slots.View{}, err
+		return createdSlot{}, err
 	}
-	return c.m.Slots.One(n.Label)
+	v, err := c.m.Slots.One(n.Label)
+	return createdSlot{v, slots.Resumed(c.m.State(), n.Label, c.m.Name())}, err
 }
 
 // slotNow is the slot of this node that the address names, after something was done with it.

@@ -30,7 +30,7 @@ type slotFormView struct {
 	Travels string          // how its keys travel, where the slot is there already
 	GoTo    []string        // nodes to which keys of a token that is taken would go at once
 	Seen    int             // keys that a token which is there shows to everybody; it may have more
-	Kept    bool            // the slot had a token here, and the node has kept its code
+	Return  slots.Return    // what comes back
 	Covered bool            // another way of travelling than by hand takes approval
 	MinCode int
 	Fixed   bool   // only the HSM's own tools can change the token's code
@@ -42,7 +42,7 @@ type slotFormView struct {
 }
 
 func newSlotPage(c *call) error {
-	f := newForm("slot", map[string]string{"label": c.QueryParam("label"), "module": c.QueryParam("module"), "serial": c.QueryParam("serial")})
+	f := newForm("slot", map[string]string{"label": c.QueryParam("label"), "module": c.QueryParam("module"), "serial": c.QueryParam("serial"), "mode": c.QueryParam("mode")})
 	if c.m.Slots.KeepsCode(f.text("label"), f.text("serial")) { // nobody can enter it
 		f.Values.Del("serial")
 	}
@@ -50,8 +50,8 @@ func newSlotPage(c *call) error {
 }
 
 func showNewSlot(c *call, f *form) error {
-	kept := f.text("serial") == "" && c.m.Slots.KeepsCode(f.text("label"), "")
-	v := newSlotFormView(c.look(), f, c.m.Node().Modules(), kept)
+	n := slots.NewSlot{Label: f.text("label"), Module: f.text("module"), Serial: f.text("serial")}
+	v := newSlotFormView(c.look(), f, c.m.Node().Modules(), c.m.Slots.Return(c.Request().Context(), n))
 	v.Sealing = c.m.Node().Sealing()
 	title := "Create slot on " + v.Node
 	if v.Serial != "" {
@@ -67,11 +67,11 @@ func showNewSlot(c *call, f *form) error {
 }
 
 // newSlotFormView proposes the mode that the other nodes have, where the slot is there already. The code and the keys of a
-// token that is taken stay as they are, unless somebody chooses otherwise; of one that the slot had here before, the keys.
-func newSlotFormView(s *situation.Situation, f *form, modules []string, kept bool) slotFormView {
+// token that is taken stay as they are, unless somebody chooses otherwise. A token that comes back gets the mode that it had.
+func newSlotFormView(s *situation.Situation, f *form, modules []string, back slots.Return) slotFormView {
 	label, taken := f.text("label"), f.text("serial") != ""
 	slot, there := s.State.Slots[label]
-	v := slotFormView{Node: s.Node, Modules: modules, Serial: f.text("serial"), Module: f.text("module"), Apps: slots.AppsOf(s.State, label, s.Node), Kept: kept, MinCode: node.MinCode}
+	v := slotFormView{Node: s.Node, Modules: modules, Serial: f.text("serial"), Module: cmp.Or(f.text("module"), back.Module), Apps: slots.AppsOf(s.State, label, s.Node), Return: back, MinCode: node.MinCode}
 	for _, o := range othersIn(s, slot) {
 		v.Others, v.Shared = append(v.Others, o.Node), v.Shared || o.Mode == cluster.Shared
 		if o.Mode != cluster.Generated {
@@ -79,19 +79,21 @@ func newSlotFormView(s *situation.Situation, f *form, modules []string, kept boo
 		}
 	}
 	usual := slots.UsualSync(s.State, label)
-	if taken || kept {
+	if taken || back.KeepsCode {
 		usual = cluster.ByHand
 		v.GoTo = slots.GoAtOnce(s.State, label, s.Node, v.Serial)
 	}
 	if there {
 		v.Travels = words.TravelWords(slot.Sync)
+	} else if back.Sync != nil {
+		v.Travels = words.TravelWords(*back.Sync)
 	}
 	v.Covered = s.State.GuardsTravel()
 	if f.Value("sync") == "" {
 		f.Values.Set("sync", usual)
 	}
 	if f.Value("mode") == "" {
-		f.Values.Set("mode", slots.ProposedMode(slot, s.Node, taken))
+		f.Values.Set("mode", cmp.Or(back.Mode, slots.ProposedMode(slot, s.Node, taken)))
 		if f.Value("mode") == cluster.Shared {
 			f.Values.Set("mode", cluster.Manual)
 		}
@@ -106,7 +108,10 @@ func newSlot(c *call) error {
 	f := c.readForm("slot", "code", "again", "present")
 	n := slots.NewSlot{Label: f.text("label"), Module: f.text("module"), Mode: f.text("mode"), Serial: f.text("serial"), Code: f.fullCode("present"), Sync: f.text("sync"),
 		ReplaceCode: f.text("replace_code") != "", OpenAlone: f.text("open_alone") != "", SendKeys: f.text("send_keys") != ""}
-	if n.Serial == "" && !c.m.Slots.KeepsCode(n.Label, "") {
+	switch back := c.m.Slots.Return(c.Request().Context(), n); {
+	case back.Sync != nil: // the form offered a choice only if it did not know the label yet
+		n.Sync = ""
+	case n.Serial == "" && !back.KeepsCode:
 		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.m.State(), n.Label))
 	}
 	if n.Serial == "" && n.Mode == cluster.Manual {
@@ -131,6 +136,9 @@ func newSlot(c *call) error {
 // newSlotNote says what has become of a new slot, and what to do next.
 func newSlotNote(c *call, n slots.NewSlot) string {
 	note := fmt.Sprintf("Slot %s is ready on %s.", n.Label, c.m.Name())
+	if resumed := slots.Resumed(c.m.State(), n.Label, c.m.Name()); resumed != "" {
+		note += " " + resumed
+	}
 	if n.Serial != "" && c.m.Keys.Look(c.Request().Context(), n.Label) == nil {
 		s := c.m.State()
 		if keys := len(s.Keys[n.Label][c.m.Name()].Keys); keys > 0 && s.Slots[n.Label].Sync.Mode != cluster.Automatic {

@@ -1,6 +1,9 @@
 package webconf
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // removeSlot takes a slot off this node, once it was confirmed where something is lost with it.
 func removeSlot(c *call) error {
@@ -15,5 +18,5 @@ func removeSlot(c *call) error {
 		}
 		return showSlot(c, label, f)
 	}
-	return c.done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s", label, l.Node, l.Serial, l.WayBack()))
+	return c.done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s", label, l.Node, l.Serial, strings.TrimSpace(l.Memory()+" "+l.WayBack())))
 }

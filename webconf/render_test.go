@@ -240,13 +240,19 @@ func slotPages(v *situation.Situation) []page {
 	for _, serial := range []string{"", "0123"} {
 		for _, f := range []*form{newForm("slot", map[string]string{"label": "Slot01", "serial": serial}), failed("slot", "text")} {
 			f.Values.Set("serial", serial)
-			list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: newSlotFormView(v, f, []string{"softhsm", "luna"}, serial == "")})
+			list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: newSlotFormView(v, f, []string{"softhsm", "luna"}, slots.Return{KeepsCode: serial == ""})})
 		}
 	}
 	f := failed("slot", evil) // a token with keys is taken into a slot that people guard elsewhere
 	f.Errors = append(f.Errors, fieldError{"replace_code", evil}, fieldError{"open_alone", evil}, fieldError{"send_keys", evil})
 	list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotFormView{Node: "node1", Serial: evil, Module: evil, Others: []string{"node2"}, Guards: []string{"node2"},
-		Shared: true, Apps: []string{evil}, Travels: evil, GoTo: []string{"node2"}, Seen: 3, Kept: true, MinCode: 8}})
+		Shared: true, Apps: []string{evil}, Travels: evil, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: evil, Sync: &cluster.SyncPolicy{}}, MinCode: 8}})
+	token := slots.RemovedToken{FormerToken: cluster.FormerToken{Node: v.Node, Module: evil, Serial: evil, Mode: cluster.Manual, Level: 3}}
+	withRemoved := newSlotsView(v)
+	withRemoved.Removed = removedSlots([]slots.Removed{{Slot: evil, Current: true},
+		{Slot: evil, Tokens: []slots.RemovedToken{token}, Partition: cluster.Partition{Version: 1, Uses: cluster.Uses(), Accounts: cluster.SelectedAccounts, Selected: []string{evil}}}}, v.State, v.Node)
+	list = append(list, page{Name: "slots", Title: "Slots", Nav: "/slots", Data: withRemoved},
+		page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", evil), Data: forgetView{evil, withRemoved.Removed}})
 	for _, s := range v.Slots[:min(4, len(v.Slots))] {
 		for _, f := range []*form{nil, failed("activate", evil), failed("code", evil), failed("mode", evil), failed("manual", evil), failed("rotation", evil), failed("rotate", evil), failed("remove", evil), failed("uses", evil)} {
 			slot, err := newSlotView(v, s.Label)

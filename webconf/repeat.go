@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -73,6 +74,9 @@ type requestView struct {
 
 func newRequestView(v *situation.Situation, a approvals.View, form keptForm) requestView {
 	r := requestView{ApprovalView: a, Page: v.PageOn(a.Node, whereDone(a)), There: a.Node != v.Node}
+	if act, begins := v.State.Approvals[a.ID].Asks().(*cluster.BeginAct); begins && act.Token != "" { // the form for that token
+		r.Page += "&" + url.Values{"module": {act.Module}, "serial": {act.Token}, "mode": {slots.ModeOf(act.Mode, cluster.CodeFacts{Kept: act.Kept})}}.Encode()
+	}
 	if r.There {
 		r.Page = v.PageOn(a.Node, paths.Approval(a.ID)) // which may have kept the form
 	} else if a.Ready() && a.Mine {

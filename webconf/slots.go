@@ -27,6 +27,8 @@ type slotsView struct {
 	Others []otherSeat
 	Hidden int // other nodes' active slots that are not listed
 	Active int
+
+	Removed []removedSlot
 }
 
 // A slotRow is one slot of this node.
@@ -59,7 +61,9 @@ type otherSeat struct {
 }
 
 func slotsPage(c *call) error {
-	return c.show(page{Name: "slots", Title: "PKCS#11 slots", Nav: "/slots", Data: newSlotsView(c.look())})
+	v := newSlotsView(c.look())
+	v.Removed = removedSlots(c.m.Slots.Removed(""), c.m.State(), v.Node)
+	return c.show(page{Name: "slots", Title: "PKCS#11 slots", Nav: "/slots", Data: v})
 }
 
 func newSlotsView(v *situation.Situation) slotsView {

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -83,8 +84,50 @@ func TestTakeToken(t *testing.T) {
 	}
 	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "node1 has kept its code")
 	again := b.get(takeLink(t, b, token.Serial))
-	again.wants(t, http.StatusOK, "Create slot on node1", "this node still has its code")
+	again.wants(t, http.StatusOK, "Create slot on node1", "node1 has kept its code")
 	b.follow(b.post("/new-slot", "label", "legacy", "mode", "generated", "sync", "manual")).wants(t, http.StatusOK, token.Serial)
+}
+
+// TestRemovedSlotPages follows a removed slot: what is remembered, how its token comes back, and who can have that forgotten.
+func TestRemovedSlotPages(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	alice, carl := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	a.slot(t, "ca", cluster.Generated)
+	if _, err := a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
+		t.Fatal(err)
+	}
+	a.sees(t, 1)
+	if err := a.Sync.SetPolicy(t.Context(), root, "ca", cluster.SyncPolicy{Mode: cluster.OnApproval}, nil); err != nil {
+		t.Fatal(err)
+	}
+	alice.follow(alice.post("/slots/ca/uses", "version", "0", "use", "new-ca", "accounts", "selected", "account", "carl")).wants(t, http.StatusOK, "has been saved")
+	const guards = "generated mode, uses (new-ca), accounts (carl) and synchronization (approval)"
+	remove := func() {
+		t.Helper()
+		carl.follow(carl.post("/slots/ca/remove", "confirm", "yes")).wants(t, http.StatusOK, "Removed slots and tokens", "Uses: new CA keys", "Accounts: carl", "1 key", "Take back")
+	}
+	carl.get("/slots/ca").wants(t, http.StatusOK, "The cluster remembers these guards", guards)
+	remove()
+	form := carl.get("/new-slot?label=ca")
+	form.wants(t, http.StatusOK, "gets its earlier token", guards, "is as it was before the slot was removed")
+	if !checked(form, "mode", cluster.Generated) {
+		t.Error("the form proposes another mode than the token had")
+	}
+	// A form that was opened without a label proposes automatic synchronization.
+	carl.follow(carl.post("/new-slot", "label", "ca", "mode", "generated", "sync", "automatic")).wants(t, http.StatusOK, "Its guards are now "+guards)
+
+	remove()
+	own := []string{"label", "ca", "mode", "manual", "code", testCode, "again", testCode}
+	carl.follow(carl.post("/new-slot", own...)).wants(t, http.StatusOK, "needs the approval of 1 person with the role security-officer", "whose code only the node has kept")
+	carl.post("/slots/ca/forget", "name", "ca").wants(t, http.StatusForbidden)
+	alice.get("/slots/ca/forget").wants(t, http.StatusOK, "Accounts: carl", "This cannot be undone")
+	alice.post("/slots/ca/forget", "name", "other").wants(t, http.StatusUnprocessableEntity, "type the label of the slot")
+	if page := alice.follow(alice.post("/slots/ca/forget", "name", "ca")); !strings.Contains(page.body, "are forgotten") || strings.Contains(page.body, "Removed slots and tokens") {
+		t.Errorf("after it was forgotten: %s", page.body)
+	}
+	alice.get("/slots/ca/forget").wants(t, http.StatusNotFound)
 }
 
 // TestSlotsOfPeopleInABrowser looks at the forms that create and remove slots, where nodes differ in who guards a slot, with the

@@ -21,6 +21,7 @@ type slotList struct {
 		Seats  map[string]cluster.Seat `json:"seats"`
 		Vacant []cluster.Vacancy       `json:"vacant,omitempty"`
 	} `json:"slots"`
+	Removed []slots.Removed `json:"removed,omitempty"`
 }
 
 func (a *app) slotsCommand() *cobra.Command {
@@ -42,9 +43,13 @@ func (a *app) slotsCommand() *cobra.Command {
 					row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
 				}
 			}
+			if len(list.Removed) > 0 {
+				row()
+				removedRows("REMOVED", list.Removed, row)
+			}
 		}),
 	})
-	c.AddCommand(a.slotCreate(), a.slotRemove(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotActivate(), a.slotDeactivate(), a.slotContribute(), a.slotCustody(), a.slotPrepare(), a.slotChangeCode(), a.slotMode(), a.slotRotate(), a.slotTry(), a.slotTest(), a.slotRotation(), a.slotPolicy())
+	c.AddCommand(a.slotCreate(), a.slotRemove(), a.slotForget(), a.slotAdmit(), a.slotLevel(), a.slotUses(), a.slotActivate(), a.slotDeactivate(), a.slotContribute(), a.slotCustody(), a.slotPrepare(), a.slotChangeCode(), a.slotMode(), a.slotRotate(), a.slotTry(), a.slotTest(), a.slotRotation(), a.slotPolicy())
 	c.AddCommand(a.slotAccess())
 	return c
 }

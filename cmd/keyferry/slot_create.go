@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -12,6 +14,12 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
+
+// A createdSlot is the daemon's answer to a new slot.
+type createdSlot struct {
+	slots.View
+	Resumed string `json:"resumed,omitempty"`
+}
 
 func (a *app) slotCreate() *cobra.Command {
 	var n slots.NewSlot
@@ -30,6 +38,9 @@ name that all nodes share, with a token on each node.
              encrypted. The slot opens automatically after a restart.
 The default is the mode on the other nodes, or generated for a new slot. An existing token keeps
 its code (manual). After a restore, the token gets the mode and module of the lost one.
+
+A token that was removed from a slot comes back with its mode and security level, and with the uses,
+accounts and synchronization of that slot. If only this node knows its code, the label is enough.
 
 --sync says how keys of a new slot get to the other nodes:
   automatic  automatically (default)
@@ -50,13 +61,15 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 				return err
 			}
 			fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
-			v, err := confirmed(a, fields, "", func() (slots.View, error) {
-				return post[slots.View](c.Context(), a.client(), "/slots", n)
+			v, err := confirmed(a, fields, "", func() (createdSlot, error) {
+				return post[createdSlot](c.Context(), a.client(), "/slots", n)
+			})
+			err = a.show(v, err, func(row func(...any)) {
+				if slotRows(v.View, row); v.Resumed != "" {
+					row("", v.Resumed)
+				}
 			})
 			if err != nil || n.Serial == "" {
-				return a.showSlot(v, err)
-			}
-			if err := a.showSlot(v, nil); err != nil {
 				return err
 			}
 			return a.tellTravel(c.Context(), n.Label)
@@ -74,9 +87,16 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 
 // codeOfNewSlot finds the mode of a new slot where none was chosen, and asks for the code that it needs.
 func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
-	chosen := n.Mode
+	back, err := get[slots.Return](ctx, a.client(), "/new-slot?"+url.Values{"label": {n.Label}, "module": {n.Module}, "serial": {n.Serial}}.Encode())
+	if e, ok := errors.AsType[*apiError](err); err != nil && (!ok || e.Code != "not_found") { // the daemon may not be restarted yet after an upgrade
+		return err
+	}
+	if back.Note != "" {
+		fmt.Fprintln(a.err, printable(back.Note))
+	}
+	chosen := cmp.Or(n.Mode, back.Mode)
 	var lost cluster.Vacancy
-	if chosen == "" {
+	if n.Mode = chosen; chosen == "" {
 		list, err := get[slotList](ctx, a.client(), "/slots")
 		if err != nil {
 			return err
@@ -93,6 +113,7 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 		}
 	}
 	switch {
+	case back.KeepsCode && n.Mode == cluster.Generated && !n.ReplaceCode: // the node has its code
 	case n.Serial != "":
 		code, err := a.tokenCode(ctx, "Current code of the token", n.Module)
 		if err != nil {
@@ -158,7 +179,8 @@ func (a *app) slotRemove() *cobra.Command {
 		Use:   "remove LABEL",
 		Short: "Remove a slot from this node; its token stays in the HSM",
 		Long: `Remove a slot from this node. Its token stays in the HSM with its keys. To get it back, create
-the slot again: if only the node knows the code, it keeps it for that.
+the slot again: if only the node knows the code, it keeps it for that. The cluster remembers the
+guards of the token and the slot, until a security officer runs "keyferry slots forget".
 
 The command first says what is lost: applications that no longer get their code, and keys that
 no other node has, with the backups that restore them.`,
@@ -171,6 +193,9 @@ no other node has, with the backups that restore them.`,
 				row("Slot", l.Slot+" was removed from "+l.Node)
 				row("Token", fmt.Sprintf("%s stays in module %s, with %s", l.Serial, l.Module, count(l.Keys, "key")))
 				row("", l.WayBack())
+				if memory := l.Memory(); memory != "" {
+					row("", memory)
+				}
 				for _, s := range l.Fallbacks() {
 					row("", s+".")
 				}

@@ -79,7 +79,7 @@ func slotsByCommand(t *testing.T, d *testDemo) {
 		t.Errorf("answered yes twice: %v\n%s", err, out)
 	}
 	d.must(t, 0, "", "slots", "remove", "legacy", "--yes")
-	d.must(t, 0, "", append(create, "--mode", cluster.Generated, "--open-alone", "--send-keys")...)
+	d.must(t, 0, "", append(create, "--open-alone", "--send-keys")...)
 	if got, back := mode(0); got != cluster.Generated || back != serial {
 		t.Errorf("created again it is %q, with the token %s", got, back)
 	}
@@ -87,6 +87,14 @@ func slotsByCommand(t *testing.T, d *testDemo) {
 		d.must(t, i, "", "slots", "remove", "legacy", "--yes")
 	}
 	d.says(t, 0, "there is no slot", "", "slots", "remove", "legacy")
+	if out := d.must(t, 1, "", "slots"); !strings.Contains(out, "REMOVED") || !strings.Contains(out, serial) {
+		t.Errorf("the removed token is not listed:\n%s", out)
+	}
+	d.says(t, 1, "--yes", "", "slots", "forget", "legacy")
+	if out := d.must(t, 1, "", "slots", "forget", "legacy", "--yes"); !strings.Contains(out, serial) {
+		t.Errorf("the forgotten token is not named:\n%s", out)
+	}
+	d.says(t, 1, "no removed slot or token", "", "slots", "forget", "legacy")
 }
 
 // legacySerial is the serial number of the token that was just made, as the HSM's tool shows it.

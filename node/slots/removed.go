@@ -213,3 +213,14 @@ func (l Leaving) Memory() string {
 	}
 	return "The cluster remembers these guards, and they apply again if the token or its keys come back: " + coverage.ListOf(l.Remembered) + "."
 }
+
+// Resumed says which guards a slot has now, if the token of a node or its keys were in a slot before; empty otherwise.
+func Resumed(s *cluster.State, label, node string) string {
+	slot := s.Slots[label]
+	seat := slot.Seats[node]
+	if len(seat.From.Items()) == 0 {
+		return ""
+	}
+	guards := append(TokenGuards(cluster.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), SlotGuards(slot.Partition, slot.Sync)...)
+	return "The token or its keys were in a slot before. Its guards are now " + coverage.ListOf(guards) + "."
+}

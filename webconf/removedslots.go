@@ -1,0 +1,100 @@
+package webconf
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// What the cluster remembers of removed slots and tokens, and how a security officer has it forgotten.
+
+// A removedSlot is a row in the list of these.
+type removedSlot struct {
+	slots.Removed
+	Guards []string // of the slot, if that was removed
+	Again  string   // where this node takes its token back; empty: it has none
+}
+
+func removedSlots(list []slots.Removed, s *cluster.State, node string) (rows []removedSlot) {
+	for _, r := range list {
+		row := removedSlot{Removed: r}
+		if !r.Current {
+			row.Guards = append(partitionWords(r.Partition), words.TravelWords(r.Sync))
+		}
+		_, seated := s.Slots[r.Slot].Seats[node]
+		for _, t := range r.Tokens {
+			if t.Node == node && t.Serial != "" && !seated && (t.KeepsCode || t.Mode == cluster.Manual) {
+				row.Again = "/new-slot?" + url.Values{"label": {r.Slot}, "module": {t.Module}, "serial": {t.Serial}}.Encode()
+			}
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// partitionWords name the uses and accounts of a slot, if somebody has set them.
+func partitionWords(p cluster.Partition) []string {
+	if p.Version == 0 {
+		return nil
+	}
+	uses, accounts := "none", p.Accounts
+	if len(p.Uses) > 0 {
+		var list []string
+		for _, use := range p.Uses {
+			list = append(list, strings.ToLower(useWords[use][:1])+useWords[use][1:])
+		}
+		uses = strings.Join(list, ", ")
+	}
+	if p.Accounts == cluster.SelectedAccounts {
+		if accounts = words.And(p.Selected); accounts == "" {
+			accounts = cluster.NoAccounts
+		}
+	}
+	return []string{"Uses: " + uses, "Accounts: " + accounts}
+}
+
+// TokenGuards names the mode and the security level of a removed token.
+func (removedSlot) TokenGuards(t slots.RemovedToken) string {
+	return strings.Join(slots.TokenGuards(t.FormerToken), ", ")
+}
+
+type forgetView struct {
+	Label   string
+	Removed []removedSlot
+}
+
+func forgetPage(c *call) error { return showForget(c, newForm("forget", nil)) }
+
+func showForget(c *call, f *form) error {
+	label := c.Param("label")
+	v := forgetView{label, removedSlots(c.m.Slots.Removed(label), c.m.State(), c.m.Name())}
+	if len(v.Removed) == 0 {
+		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
+	}
+	return c.show(page{Name: "forget", Title: "Forget the removed tokens of " + label, Nav: "/slots", Crumbs: []crumb{{"PKCS#11 slots", "/slots"}}, Form: f, Data: v})
+}
+
+func forgetSlot(c *call) error {
+	label := c.Param("label")
+	return c.typed("forget", label, "To forget the guards, type the label of the slot: %s.", showForget, func(*form) error {
+		if _, err := c.m.Slots.Forget(c.Request().Context(), c.actor, label, true); err != nil {
+			return err
+		}
+		return c.done("/slots", fmt.Sprintf("The guards of the removed tokens of slot %s are forgotten.", label))
+	})
+}
+
+func apiForgetSlot(c *call, q struct {
+	Confirm bool `json:"confirm"` // it is known that tokens and keys can come back without their guards
+}) ([]slots.Removed, error) {
+	return c.m.Slots.Forget(c.Request().Context(), c.actor, c.Param("label"), q.Confirm)
+}
+
+// apiReturn says what comes back if a slot is created with the label, module and serial number in the query.
+func apiReturn(c *call) (slots.Return, error) {
+	return c.m.Slots.Return(c.Request().Context(), slots.NewSlot{Label: c.QueryParam("label"), Module: c.QueryParam("module"), Serial: c.QueryParam("serial")}), nil
+}
