@@ -9,6 +9,9 @@ import (
 	"testing"
 )
 
+// search tries sequences of actions by each role and pair of roles, and shows that it finds the routes which were open before.
+const search = "cluster/TestSearchDeep cluster/TestSearchWide cluster/TestSearchFindsOldRoutes"
+
 // promises are the cells "cannot" of the table in docs/design.md, and the tests that try each.
 var promises = map[string]string{
 	"read labels, certificates or keys":                  "syncpkg/TestPackageHidesNames syncpkg/TestUnseal",
@@ -27,25 +30,28 @@ var promises = map[string]string{
 
 	"change people, roles or policies":                                   "cluster/TestAuthorization webconf/TestPermissions",
 	"run programs of their own on a node":                                "node/TestRestartCommands node/codefiles/TestSafeWay",
-	"hand out codes":                                                     "cluster/TestWhoHandsOutCodes",
-	"get the keys of a slot that people guard into a token of their own": "cluster/TestGuardedSlot node/TestTokenInGuardedSlot",
+	"hand out codes":                                                     search + " cluster/TestWhoHandsOutCodes",
+	"get the keys of a slot that people guard into a token of their own": search + " cluster/TestGuardedSlot node/TestTokenInGuardedSlot",
 
-	"shed the guards of a key by removing its slot, or by restoring or recovering it elsewhere": "cluster/TestTokenComesBack cluster/TestUnknownTokenComesBack cluster/TestKeysComeIntoAFreshSlot cluster/TestRemovedTokensStillGuard",
+	"shed the guards of a key by removing its slot, or by restoring or recovering it elsewhere": search + " cluster/TestTokenComesBack cluster/TestUnknownTokenComesBack cluster/TestKeysComeIntoAFreshSlot cluster/TestRemovedTokensStillGuard " +
+		"node/TestTakeBackInManualMode node/TestTokenComesBackElsewhere node/TestLevelOutlivesTheSlot node/TestRestoreAfterRemoval node/TestRecoveredKeyKeepsItsPurpose",
 
 	"change their own rights":    "cluster/TestAccountRules",
-	"approve their own requests": "cluster/TestVotesThatDoNotCount cluster/TestPasswordsOfWhoAsks",
+	"approve their own requests": search + " cluster/TestVotesThatDoNotCount cluster/TestPasswordsOfWhoAsks",
 	"change the audit trail":     "cluster/TestChain cluster/TestAuthorization",
 
-	"widen access without the approvals of the policies on that way":               "cluster/TestNoWayAroundPolicies cluster/TestWhoHandsOutCodes cluster/TestForceUnderPolicies",
+	"widen access without the approvals of the policies on that way":               search + " cluster/TestNoWayAroundPolicies cluster/TestCompareMissesNothing cluster/TestForceUnderPolicies node/TestRenameForSigningClient",
 	"use a removed node's invitation, approvals or shares for it or its successor": "cluster/TestRemovedNodeNeedsAnotherInvitation cluster/TestRequestsEndWithTheNodesTheyName cluster/TestNamesakeGetsNoShares",
 	"approve a request": "cluster/TestWhoMayVote",
 	"do what a policy covers without one approval more than an account needs": "cluster/TestConsoleAsks cluster/TestForce",
 
-	"send packages in other nodes' names":                       "syncpkg/TestTrust node/TestTrustDecides node/TestFalseRecords",
-	"connect as another node":                                   "cluster/TestForwardedIdentity cluster/link/TestLinkRefusesServers cluster/link/TestLinkRefusesClients cluster/TestAdmissionLeavesMembersAlone",
-	"make up commands of other nodes unnoticed, or change people, policies and nodes without an alarm or an audit entry":        "cluster/TestLeaderCannotSpeakUnnoticed cluster/TestChangesInACopyAreNoticed node/TestForgedCommand",
-	"take back what other nodes have signed in the audit trail": "node/audit/TestVerifyAuditMadeUpOwner node/audit/TestVerifyAuditForged node/audit/TestTrailCheck",
-	"have votes count once it is removed":                       "cluster/TestVotesEndWithTheirNode",
+	"send packages in other nodes' names": "syncpkg/TestTrust node/TestTrustDecides node/TestFalseRecords",
+	"connect as another node":             "cluster/TestForwardedIdentity cluster/link/TestLinkRefusesServers cluster/link/TestLinkRefusesClients cluster/TestAdmissionLeavesMembersAlone",
+	"make up commands of other nodes unnoticed, or change people, policies and nodes without an alarm or an audit entry": "cluster/TestLeaderCannotSpeakUnnoticed cluster/TestChangesInACopyAreNoticed node/TestForgedCommand",
+	"take back what other nodes have signed in the audit trail":                                                          "node/audit/TestVerifyAuditMadeUpOwner node/audit/TestVerifyAuditForged node/audit/TestTrailCheck",
+	"have votes count once it is removed":                                                                                "cluster/TestVotesEndWithTheirNode",
+
+	"have a useless escrow copy count, if another node has the master escrow key": "cluster/TestVerifiedCopies cluster/TestCopyNeedsItsAct node/TestUselessCopies",
 
 	"without the owner key, get a certificate in another node's name, or for any web site": "node/TestCertifyNobodyTwice identity/TestHosts",
 
