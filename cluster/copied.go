@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
+
+	"github.com/keyferry/keyferry/internal/access"
 )
 
 // A node that was away gets a copy of the whole State from the leader, and has not seen how it came about. A leader that was
@@ -55,7 +58,32 @@ func unexplained(old, now *State) (changed []string) {
 	if owner := "owner/" + CertificateHash(now.Cluster.Owner); !bytes.Equal(old.Cluster.Owner, now.Cluster.Owner) && !told[owner] {
 		changed = append(changed, owner)
 	}
+	for _, c := range compare(old, now) {
+		if object := grantedAs(c); object != "" && !told[object] && !slices.Contains(changed, object) {
+			changed = append(changed, object)
+		}
+	}
 	return changed
+}
+
+// grantedAs returns the object of the audit entry that comes with a change of access. It is empty for accounts, which are compared
+// as a whole, and for what also changes by a node's report.
+func grantedAs(c access.Change) string {
+	switch c.Way {
+	case access.App, access.AppManual:
+		return "app/" + c.Name
+	case access.Client:
+		return "signing-client/" + c.Name
+	case access.RecoveryCode, access.BackupKey:
+		return "backup/recovery-code"
+	case access.Cards:
+		if c.Was == nil || c.Was.Terms != c.Terms {
+			return "backup/cards"
+		}
+	case access.Node, access.Code, access.Custodians, access.Accounts, access.Use, access.Travel:
+		return "slot/" + c.Slot
+	}
+	return ""
 }
 
 // power is what says who may log in to an account, and what that account may do.

@@ -50,3 +50,21 @@ func TestChangesInACopyAreNoticed(t *testing.T) {
 		t.Errorf("%+v", sender.copies)
 	}
 }
+
+// Nor does it give itself keys that way.
+func TestAccessInACopyIsNoticed(t *testing.T) {
+	old, client := rootSlot(t, Manual), testClient("spy")
+	client.Slot, client.Uses = "root", []string{UseCA}
+	for object, st := range map[string]step{
+		"slot/root":            {"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("200")}},
+		"app/spy":              {"node2", anna, &PutApp{App: App{Name: "spy", Slots: []string{"root"}, Restart: Restart{Kind: RestartNone}, Delivery: Delivery{Kind: DeliverFile}}}},
+		"signing-client/spy":   {"node2", anna, &AddSigningClient{Client: client}},
+		"backup/recovery-code": {"node2", anna, testRecoveryCode("one", "")},
+	} {
+		now := *play(t, old, st)
+		now.Audit = old.Audit
+		if got := unexplained(old, &now); !slices.Equal(got, []string{object}) {
+			t.Errorf("%v, want %s", got, object)
+		}
+	}
+}
