@@ -113,6 +113,11 @@ func TestUselessCopies(t *testing.T) {
 		t.Errorf("a disguised copy is handed on: %v", err)
 	}
 
+	job, err := recovered(t, a, carl, escrow.Recovery{Key: "harmless", Slot: "test"}, vera)
+	if done, err := finish(t, a, job, err); err != nil || done.Report.Imported != 1 {
+		t.Errorf("the right key under a wrong label is not recovered: %v", err)
+	}
+
 	// A policy guards a good copy from being replaced, but not a useless one.
 	must(a.Approvals.SetPolicy(ctx, console, "key.destroy", 1, cluster.Auditor, nil))
 	fp := cases[0].fp

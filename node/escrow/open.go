@@ -141,7 +141,7 @@ func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, e
 		return a, err
 	}
 	if !kept.Confirmed() { // else a copy of one key could be listed, approved and handed on as another
-		if err := h.verify(ctx, act.Recovers, kept); err != nil {
+		if _, err := h.prove(ctx, act.Recovers, kept); err != nil {
 			return a, acts.Refuse("the copy of the key %q cannot be recovered: %v", acts.Clipped(kept.Label), err)
 		}
 	}

@@ -152,29 +152,38 @@ func (h holding) judge(ctx context.Context, c listed) (problem string, err error
 	return problem, nil
 }
 
-// verify proves that a recorded copy is the key that it is listed as.
+// verify checks all that is listed about a recorded copy.
 func (h holding) verify(ctx context.Context, fingerprint string, c cluster.Escrowed) error {
-	w, err := read(c)
+	w, err := h.prove(ctx, fingerprint, c)
 	switch {
 	case err != nil:
-		return errors.New("it is not an encrypted key")
-	case w.Key.Fingerprint() != fingerprint:
-		return fmt.Errorf("it is a copy of another key (fingerprint %s)", acts.Short(w.Key.Fingerprint()))
-	case w.Source != c.Node || w.Slot != c.Slot: // the copy does not open with other names than its own
-		return fmt.Errorf("it is from slot %q of %s, not from where it is listed", acts.Clipped(w.Slot), acts.Clipped(w.Source))
+		return err
 	case !called(c.Label, w.Key):
 		return fmt.Errorf("the key in it has another label: %q", acts.Clipped(keyforms.Label(w.Key)))
 	case !serves(c.Use, w.Key):
 		return fmt.Errorf("it is listed for the purpose %q, but its certificate is for %q", c.Use, purposeOf(w.Key))
 	}
-	err = h.test(ctx, w)
-	if errors.Is(err, hsm.BadWrapped) {
-		return errors.New("the master escrow key does not open it")
-	}
-	return err
+	return nil
 }
 
-// called reports whether label can have given a key that name.
+// prove checks that a recorded copy is the key with a fingerprint, and is from where it is listed.
+func (h holding) prove(ctx context.Context, fingerprint string, c cluster.Escrowed) (wrapped, error) {
+	w, err := read(c)
+	switch {
+	case err != nil:
+		return w, errors.New("it is not an encrypted key")
+	case w.Key.Fingerprint() != fingerprint:
+		return w, fmt.Errorf("it is a copy of another key (fingerprint %s)", acts.Short(w.Key.Fingerprint()))
+	case w.Source != c.Node || w.Slot != c.Slot: // the copy does not open with other names than its own
+		return w, fmt.Errorf("it is from slot %q of %s, not from where it is listed", acts.Clipped(w.Slot), acts.Clipped(w.Source))
+	}
+	if err = h.test(ctx, w); errors.Is(err, hsm.BadWrapped) {
+		err = errors.New("the master escrow key does not open it")
+	}
+	return w, err
+}
+
+// called reports whether a key can be listed under a name; see label.
 func called(name string, k syncpkg.Key) bool {
 	if k.Label != "" {
 		return name == k.Label
