@@ -14,8 +14,8 @@ func (a *app) slotForget() *cobra.Command {
 		Use:   "forget LABEL",
 		Short: "Forget the guards of a slot's removed tokens",
 		Long: `Forget what the cluster remembers of the removed slots and tokens with a label; "keyferry slots"
-lists them. If such a token or one of its keys comes back afterwards, it has no security level, uses
-or accounts. No token and no key is deleted.`,
+lists them. If such a token or one of its keys comes back afterwards, its earlier security level, uses
+and accounts do not come with it. No token and no key is deleted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			list, err := confirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() ([]slots.Removed, error) {

@@ -81,7 +81,7 @@ func (s *Slots) Removed(label string) []Removed {
 func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
 	var u acts.Unconfirmed
-	u.Unless(confirmed || len(list) == 0, "confirm", fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. If such a token or one of its keys comes back, it has no security level, uses or accounts, and needs no approval for that", label))
+	u.Unless(confirmed || len(list) == 0, "confirm", fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. If such a token or one of its keys comes back, its earlier security level, uses and accounts do not come with it", label))
 	if err := u.Refusal(); err != nil {
 		return nil, err
 	}
