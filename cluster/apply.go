@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -120,6 +121,9 @@ func (c *Cluster) request(ctx context.Context, cmd Command, actor Actor, refused
 		refused.Approval = id
 	}
 	a := c.State().Approvals[refused.Approval]
+	if needs := c.State().Requirements(a); slices.ContainsFunc(needs, func(r Requirement) bool { return r.Role != needs[0].Role }) {
+		refused.Message += " (counted for each role)"
+	}
 	refused.Message += "; it was requested as " + refused.Approval + ", valid until " + a.Expires.UTC().Format("2006-01-02 15:04 UTC")
 	if a.Repeats() {
 		refused.Message += ". Repeat the action when it is approved"

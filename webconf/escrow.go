@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -135,6 +136,7 @@ type escrowedView struct {
 	Slots    []string // of this node
 	Node     string
 	Approval string
+	Access   whocan.Answer
 }
 
 func escrowedPage(c *call) error { return showEscrowed(c, newForm("recover", nil)) }
@@ -158,6 +160,7 @@ func showEscrowed(c *call, f *form) error {
 		}
 		return strings.Compare(a, b)
 	})
+	v.Access = whoCan(c.look()).Key(v.Slot, v.Fingerprint)
 	return c.show(newEscrowedPage(v, f))
 }
 

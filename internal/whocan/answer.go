@@ -131,8 +131,10 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 		}
 		switch {
 		case g.Removed:
+		case g.Way == access.Code && m.State.Slots[g.Slot].Seats[g.Node].Adopted:
+			p.who, p.how = "The people who brought the token on %s", "May still have its SO PIN or an open session, although the node has replaced the code."
 		case g.Node != "":
-			names = []string{g.Node + m.condition(g)}
+			p.how += m.condition(g)
 		case g.Way == access.Custodians:
 			p.how += " " + m.sharedOn(g)
 		}
@@ -140,7 +142,7 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 	}
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. By taking the node over, root can also act and approve as any account, " +
 		"unless approvals are signed with passkeys."})
-	notes[removed] = "Keyferry no longer sees these tokens. They are listed until a security officer has them forgotten."
+	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
 	return Answer{Slot: label, Warning: notEnforced(m.State), Enforced: m.State.ComparesAccess(), Sections: s.written(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
 }
 
@@ -148,6 +150,8 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 func headingOf(g access.Grant, label string) (heading, bool) {
 	switch {
 	case g.Way == access.Copy: // the limits say that keys are copied, and the tokens are listed
+		return heading{}, false
+	case g.Way == access.Node && g.Removed: // no node opens it any more, so only those count who have its code
 		return heading{}, false
 	case g.Way.IsLimit():
 		return limits, g.Slot == label && !g.Removed
@@ -171,19 +175,17 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 	return programs, true
 }
 
-// condition is what to know about the token of a grant now, to follow the name of its node.
+// condition returns a further sentence about the token of a grant, if it is not open and in sight.
 func (m Moment) condition(g access.Grant) string {
 	switch {
 	case g.Lacks && g.ViaEscrow:
-		return " (if it gets the master escrow key)"
-	case g.Lacks && slices.Contains(m.Offline, g.Node):
-		return " (offline)"
-	case g.Way == access.Code || g.Way == access.Custodians:
+		return " The master escrow key has to be copied there first."
+	case g.HeldByPeople():
 		return ""
 	case slices.Contains(m.Offline, g.Node):
-		return " (offline)"
+		return " Offline now, which does not limit root."
 	case m.State.Slots[g.Slot].Seats[g.Node].State != cluster.Active:
-		return " (closed now)"
+		return " The slot is closed there now."
 	}
 	return ""
 }

@@ -21,10 +21,7 @@ type Outlook struct {
 
 // Request returns the outlook of a request that waits.
 func Request(s *cluster.State, a cluster.Approval) Outlook {
-	return outlook(s, s.AccessChanges(a), keyLabels(s, a))
-}
-
-func outlook(s *cluster.State, changes []access.Change, label func(access.Change) string) Outlook {
+	changes, label := s.AccessChanges(a), keyLabels(s, a)
 	// A change of an account is one for each slot, so the slots are collected first.
 	type gain struct {
 		phrase
@@ -46,11 +43,20 @@ func outlook(s *cluster.State, changes []access.Change, label func(access.Change
 	}
 	var sh sheet
 	for _, g := range gains {
-		sh.add(heading{title: whichKeys(s, slots[g], g.key, g.from)}, g.phrase, strings.Split(g.names, "\n")...)
+		title := whichKeys(s, slots[g], g.key, g.from)
+		if g.key == "" && g.from == "" && sendsKeys(a) { // the tokens keep their guards, and get more keys
+			title = "Keys of this request, in slot " + a.Slot
+		}
+		sh.add(heading{title: title}, g.phrase, strings.Split(g.names, "\n")...)
 	}
 	o := Outlook{Warning: notEnforced(s), Sections: sh.written(nil), Changes: append([]access.Change{}, changes...)}
 	o.Summary = o.summary()
 	return o
+}
+
+// sendsKeys reports whether a request is for putting keys on tokens that a slot already has.
+func sendsKeys(a cluster.Approval) bool {
+	return slices.Contains([]string{"sync.build", "sync.release", "keys.restore", "backup.restore", "escrow.recover"}, a.Act)
 }
 
 // summary names the first who gains access. While nodes are being upgraded, acts do not say enough to conclude that nobody does.

@@ -45,7 +45,7 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 		return phrase{who: "As security officer: %s", noun: "account",
 			how: "Can give themselves access by changing roles, codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, name
 	case access.Node:
-		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " whenever the slot is open there."}, node
+		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " whenever the slot is open there, and could keep the code for later."}, node
 	case access.Unattended:
 		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " at any time, because the node stores the code."}, node
 	case access.Code:
@@ -57,7 +57,7 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 		}
 		return phrase{who: together(g), noun: "custodian", how: "Can rebuild the shared code together, and " + use + " with it."}, g.Members
 	case access.Copy:
-		return phrase{who: "The token on %s", noun: "node", how: "Receives keys automatically from " + nodes(g.Members) + "."}, node
+		return phrase{who: "Synchronization to %s", noun: "node", how: "Keys are copied there automatically from " + nodes(g.Members) + "."}, node
 	case access.App:
 		return phrase{who: "As application: %s", noun: "application", how: "Gets the code on " + nodes(g.Members) + " if it is a generated one, and can " + use + " with it."}, name
 	case access.AppManual:
@@ -66,9 +66,9 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 		return phrase{who: "As signing client: %s", noun: "client", how: "Can have any digest signed over HTTPS, without approval, on nodes where the slot is open."},
 			[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
 	case access.RecoveryCode:
-		return phrase{who: "Anyone with the recovery code %s", how: "Can read the codes that nodes store from a backup, and " + use + " on those tokens."}, name
+		return phrase{who: "Anyone with the recovery code (check value %s)", how: "Can read the codes that nodes store from a backup, and " + use + " on those tokens."}, name
 	case access.BackupKey:
-		return phrase{who: "Anyone with the recovery code %s", how: "Can restore " + w.keys + " from a backup alone and on any HSM, and read the codes that nodes store."}, name
+		return phrase{who: "Anyone with the recovery code (check value %s)", how: "Can restore " + w.keys + " from a backup alone and on any HSM, and read the codes that nodes store."}, name
 	case access.Cards:
 		return phrase{who: fmt.Sprintf("Any %d of the smart cards of %%s", g.Together), noun: "holder",
 			how: "Can restore " + w.keys + " from a backup on any HSM, together with the recovery code."}, g.Members
@@ -105,15 +105,16 @@ func removedToken(g access.Grant, use string) (phrase, []string) {
 	}
 	switch g.Way {
 	case access.Code:
-		p.who = "Anyone who knows the code of %s"
+		p.who = "Anyone who knows the code on %s"
 	case access.Custodians:
-		p.who = "The former custodians of %s"
-	case access.Unattended:
-		p.who, p.how = "Root at %s", p.how+" The node may still store the code."
+		p.who = "The former custodians of the code on %s"
 	default:
-		p.who, p.how = "Root at %s", p.how+" This takes the code."
+		p.who, p.how = "Root on %s", p.how+" The node may still store the code."
 	}
-	return p, []string{cmp.Or(g.Token, "a token that was initialized again") + " on " + g.Node}
+	if g.Token == "" {
+		return p, []string{g.Node + " (token initialized again since)"}
+	}
+	return p, []string{g.Node + " (token " + g.Token + ")"}
 }
 
 var (

@@ -17,7 +17,7 @@ func (m Moment) unknown(grants []access.Grant) []string {
 	if has(grants, access.App) || has(grants, access.Client) {
 		list = append(list, "Who controls a program, or has copied its code or credential.")
 	}
-	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that has been forgotten.", "Who administers the HSMs, and what their own tools allow.")
+	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that Keyferry does not remember.", "Who administers the HSMs, and what their own tools allow.")
 	if has(grants, access.RecoveryCode) {
 		list = append(list, "Who has seen the recovery code. Earlier recovery codes and smart cards still open the backups of their time.")
 	}

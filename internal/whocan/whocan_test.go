@@ -119,8 +119,13 @@ func TestKey(t *testing.T) {
 		{name: "closed and offline", offline: []string{"node3"}, change: func(s *cluster.State) {
 			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Mode, seat.State = cluster.Manual, cluster.Down })
 			edit(s.Slots["ca"].Seats, "node2", func(seat *cluster.Seat) { seat.Mode, seat.Kept = cluster.Manual, true })
-		}, want: []string{"Anyone who knows the code on node1 and node2 |", "Root on node1 (closed now) | Can use the key whenever the slot is open", "Root on node2 and node3 (offline) | Can use the key at any time",
+		}, want: []string{"Anyone who knows the code on node1 and node2 |", "Root on node1 | Can use the key whenever the slot is open there, and could keep the code for later. The slot is closed there now.",
+			"Root on node2 | Can use the key at any time, because the node stores the code. |", "Root on node3 | Can use the key at any time, because the node stores the code. Offline now",
 			"Who was told a code", "tokens of node1 and node3 since"}},
+		{name: "brought token", change: func(s *cluster.State) {
+			edit(s.Slots["ca"].Seats, "node1", func(seat *cluster.Seat) { seat.Adopted = true })
+		},
+			want: []string{"Holders of codes | The people who brought the token on node1 |", "!Anyone who knows the code"}},
 		{name: "custodians", change: func(s *cluster.State) {
 			edit(s.Slots, "ca", func(slot *cluster.Slot) {
 				slot.Custody = []cluster.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []cluster.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
@@ -153,7 +158,7 @@ func TestKey(t *testing.T) {
 		{name: "removed", change: func(s *cluster.State) {
 			s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Former: cluster.Former{Keys: map[string]cluster.FormerKey{root: {}},
 				Tokens: []cluster.FormerToken{{Node: "node8", Serial: "08", Mode: cluster.Manual}, {Node: "node9", Serial: "09", Mode: cluster.Generated}}}}}
-		}, want: []string{"Removed tokens | Anyone who knows the code of 08 on node8", "Root at 09 on node9 | Can use the key if it is still on the token. The node may still store the code."}},
+		}, want: []string{"Removed tokens | Anyone who knows the code on node8 (token 08)", "!Root on node8", "Root on node9 (token 09) | Can use the key if it is still on the token. The node may still store the code."}},
 		{name: "escrow without a policy", change: addEscrow, want: []string{"Nobody can request a recovery yet", "Escrow | Root on node2 | Can open the copy in escrow at any time"}},
 		{name: "escrow", change: func(s *cluster.State) {
 			addEscrow(s)
@@ -227,6 +232,7 @@ func TestRequest(t *testing.T) {
 		{"another owner of a file", &cluster.PutApp{App: cluster.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Owner: "carl"}}},
 			[]string{"Keys in slot ca | As application: ejbca | Gets the code on every node", "other settings"}},
 		{"mode", &cluster.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: cluster.Manual}, []string{"Keys in slot ca | Anyone who knows the code on node1 |"}},
+		{"release", &cluster.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}}, []string{"Keys of this request, in slot ca | Root on node2 | Can use the keys at any time", "!node1"}},
 		{"recovery", &cluster.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root, Label: "root"})},
 			[]string{"Keys from slot ca, in slot vault | As crypto officer: vera |", "!carl"}},
 	} {
@@ -240,7 +246,7 @@ func TestRequest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			a := cluster.Approval{Kind: c.cmd.Kind(), Data: data, Node: "node1", Asker: cluster.Actor{Kind: cluster.ByAccount, Name: "sofie"}, Created: now}
+			a := cluster.Approval{Kind: c.cmd.Kind(), Act: c.cmd.Kind(), Slot: "ca", Data: data, Node: "node1", Asker: cluster.Actor{Kind: cluster.ByAccount, Name: "sofie"}, Created: now}
 			o := Request(s, a)
 			says(t, text(o.Sections, o.Summary), c.want...)
 
