@@ -233,12 +233,17 @@ func TestRequest(t *testing.T) {
 			[]string{"Keys in slot ca | As application: ejbca | Gets the code on every node", "other settings"}},
 		{"mode", &cluster.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: cluster.Manual}, []string{"Keys in slot ca | Anyone who knows the code on node1 |"}},
 		{"release", &cluster.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}}, []string{"Keys of this request, in slot ca | Root on node2 | Can use the keys at any time", "!node1"}},
+		{"rename", &cluster.BeginAct{Act: "key.rename", Slot: "ca", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root, Label: "root"}), Renamed: cluster.KeyNames{Label: "tls"}},
+			[]string{"Key root in slot ca | As signing client: tls-only (until 2031-01-01) |"}},
+		{"card", &cluster.PutBackupCard{Point: []byte{2}, Holder: "carl"}, []string{"Keys in all slots | Any 2 of the smart cards of ann and carl |", "| Any 2 of the smart cards of ann and ben."}},
 		{"recovery", &cluster.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root, Label: "root"})},
 			[]string{"Keys from slot ca, in slot vault | As crypto officer: vera |", "!carl"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := world(2)
 			addEscrow(s)
+			addClients(s)
+			s.Backup.Cards = cluster.BackupCards{Need: 2, Known: []cluster.BackupCard{{Point: []byte{1}, Holder: "ann", Share: 1}, {Point: []byte{2}, Holder: "ben", Share: 2}}}
 			addAccount(s, "vera", cluster.CryptoOfficer, "vault")
 			s.Apps = map[string]cluster.App{"ejbca": {Name: "ejbca", Slots: []string{"ca"}, Delivery: file}}
 			s.Policies["certificate.issue"] = cluster.Policy{Act: "certificate.issue", Needs: 1, Role: cluster.SecurityOfficer}
