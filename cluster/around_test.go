@@ -58,7 +58,7 @@ func ways() map[string]way {
 		"a removed key from a backup":        {"node2", anna, act(backupRestore, func(c *BeginAct) { c.Keys = ListOf(ActKey{"key-9", ""}) }), []string{backupRestore, keysRestore}},
 		"keys that travel automatically":     {"node1", anna, &SetSync{Slot: "vault", Sync: SyncPolicy{Mode: Automatic}}, travel},
 		"fewer keys that travel":             {"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: Automatic, Types: []string{"EC"}}}, []string{slotSync}},
-		"guards forgotten":                   {"node1", anna, &ForgetSlot{Slot: "payments"}, []string{slotPartition, slotSetMode, seatLevel, seatAdmit}},
+		"guards forgotten":                   {"node1", anna, &ForgetSlot{Slot: "payments"}, []string{slotPartition, slotSetMode, seatLevel, seatAdmit, signingAdd, certificateIssue}},
 		"keys that travel once released":     {"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: OnApproval}}, []string{slotSync}},
 		"deletions that others follow":       {"node1", anna, &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: OnApproval, Deletions: 60}}, []string{slotSync, keyDestroy, keyRemoveHere}},
 		"deletions followed at once":         {"node1", anna, &ConfirmDeletions{Slot: "payments", Keys: []string{"key-1"}}, []string{keyDestroy, keyRemoveHere}},

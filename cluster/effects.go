@@ -35,8 +35,8 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	case *AdmitSeat:
 		slot := s.Slots[c.Slot]
 		return slot.departures(slot.Seats[c.Node])
-	case *ForgetSlot: // its tokens could come back with any guards
-		return []string{slotPartition, slotSetMode, seatLevel, seatAdmit}
+	case *ForgetSlot: // its tokens could come back with any guards, and their keys for any purpose
+		return append([]string{slotPartition, seatLevel, seatAdmit}, signActs...)
 	case *SetRotation:
 		if c.Days > 0 { // nodes replace at once what is older
 			return []string{slotRotate}

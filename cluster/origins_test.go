@@ -262,3 +262,12 @@ func formerAll(s *State) {
 	s.Acts = with(s.Acts, "act-from", Act{ID: "act-from", From: from, Reclaims: true})
 	s.Approvals = with(s.Approvals, "approval-from", Approval{ID: "approval-from", From: ListOf("old")})
 }
+
+// A policy on synchronization does not make keys travel that somebody wants to stay.
+func TestNewSlotMayKeepItsKeys(t *testing.T) {
+	s := play(t, rootSlot(t, Manual), rootLeaves, step{"node1", anna, &SetPolicy{Act: syncRelease, Needs: 1, Role: Auditor}})
+	s = play(t, s, step{"node1", carl, takingOver(s, "other", "100", Manual)}, step{"node1", carl, &PutSeat{Slot: "other", Seat: seatIn(Manual, "100"), Sync: ByHand}})
+	if slot := s.Slots["other"]; slot.Sync.Mode != ByHand || slot.Seats["node1"].Waits {
+		t.Errorf("the slot is %+v", slot)
+	}
+}

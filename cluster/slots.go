@@ -180,7 +180,8 @@ func (c *PutSeat) place(s *State, m Meta) (Slot, Seat, error) {
 	origins := s.withIDs(seat.From.Items())
 	if !there {
 		slot = s.newSlot(c.Slot, origins, m)
-		if c.Sync != "" && c.Sync != slot.Sync.Mode && !s.GuardsTravel() { // else it begins by hand, and another way is asked for
+		narrows := c.Sync == ByHand && slot.Sync.Mode != "" && slot.Created.Equal(m.Time) // the policy of an origin with another label
+		if c.Sync != "" && c.Sync != slot.Sync.Mode && (narrows || !s.GuardsTravel()) {   // else it begins by hand, and another way is asked for
 			slot.Sync = SyncPolicy{Mode: c.Sync, Set: m.Time, By: m.Actor.String(), Version: s.Index}
 		}
 	}
