@@ -73,6 +73,8 @@ func ways() map[string]way {
 		"a key taken into escrow":            {"node1", anna, act("escrow.take", escrows), []string{syncRelease, syncBuild}},
 		"a key created with escrow":          {"node1", anna, act(keyCreate, escrows), []string{syncRelease, syncBuild}},
 		"a key imported with escrow":         {"node1", anna, act(keyImport, escrows), []string{syncRelease, syncBuild}},
+		"a master escrow key":                {"node2", anna, act(escrowCreate, func(c *BeginAct) { c.Slot, c.Permission = "vault", MayManageEscrow }), nil}, // no person has its code
+		"the slot for escrow":                {"node1", anna, &SetEscrowSlot{Slot: "payments"}, []string{slotSetMode, slotChangeCode, "app.put"}},
 		"a key created":                      {"node1", anna, act(keyCreate, keys), nil}, // where it goes is what the policy of the slot says
 		"a key imported":                     {"node1", anna, act(keyImport, keys), nil},
 		"the end of escrow":                  {"node1", anna, &DropEscrowed{Key: "key-2", Label: "key-2"}, []string{keyDestroy, keyRemoveHere}},
@@ -124,7 +126,7 @@ var free = map[string]string{
 	"backup.ask-cards": "what they open waits for backup.restore", "backup.read-card": "likewise",
 	"signing.revoke": "it takes something away",
 	"backup.plan":    "it says when, not what", "backup.create": "a backup says nothing without the recovery code", "backup.test": "it writes a line of text", "backup.drill": "nothing is restored", "backup.open": "what it opens waits for backup.restore",
-	escrowMaster: "each act that wraps a key for it names it", "escrow.activate": "likewise", "escrow.default": "likewise", "escrow.create": "likewise", "escrow.master-gone": "no key needs it", escrowPut: "the key was wrapped, which is an act; no copy is replaced that a policy guards",
+	escrowMaster: "each act that wraps a key for it names it", "escrow.activate": "likewise", "escrow.master-gone": "no key needs it", escrowPut: "the key was wrapped, which is an act; no copy is replaced that a policy guards",
 	restoreDismiss:  "it ends a warning",
 	"custodian.put": "one's own passphrase", "account.password": "one's own password", "account.unlock": "it takes the password", "account.end-sessions": "whoever has the password comes back",
 	"factor.totp": "only the owner adds it", "factor.remove": "the password stays",

@@ -35,6 +35,8 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 		return append(s.joining(slot, seat), s.sharing(slot, seat)...)
 	case !there:
 		return nil
+	case c.Act == escrowCreate:
+		return s.unwrapping(slot)
 	case c.Act == slotSetMode && c.Mode != "":
 		seat, after := slot.Seats[m.Node], slot
 		seat.Mode, seat.Kept = c.Mode, c.Kept
@@ -49,14 +51,19 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 	after := slot
 	after.Seats = with(slot.Seats, seat.Node, seat)
-	own := slices.ContainsFunc(slot.Former.Tokens, func(t FormerToken) bool { return t.Serial == seat.Serial })
+	own, level := false, 0
+	for _, t := range slot.Former.Tokens {
+		if t.Serial == seat.Serial {
+			own, level = true, t.Level
+		}
+	}
 	for _, label := range sorted(s.Slots) {
 		other := s.Slots[label]
 		for _, node := range sorted(other.Seats) {
 			switch same := other.Seats[node]; {
 			case same.Serial != seat.Serial:
 			case label == slot.Label:
-				own = true
+				own, level = true, max(level, same.Level)
 			default: // the keys of this slot would appear in that one
 				changes = append(changes, s.arriving(after, other, same, nil)...)
 			}
@@ -64,6 +71,20 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 	}
 	if own { // its requester has the code already
 		changes = append(changes, slices.DeleteFunc(s.arriving(slot, after, seat, nil), func(c access.Change) bool { return c.Way != access.Unattended })...)
+	}
+	if lowers(level, seat.Level) { // the keys could leave it for lower levels
+		changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(slot.Label, Seat{}, level)), From: slot.Label})
+	}
+	return changes
+}
+
+// unwrapping returns the people and applications that have codes of a slot. They can open the keys that go into escrow for its master
+// escrow keys.
+func (s *State) unwrapping(slot Slot) (changes []access.Change) {
+	for _, g := range append(slot.tokens(), inSlot(slot.Label, s.grounds().applications(slot))...) {
+		if g.ViaEscrow = true; !g.Waits && g.Way != access.Node && g.Way != access.Unattended {
+			changes = append(changes, access.Change{Grant: g})
+		}
 	}
 	return changes
 }

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
 )
 
 // A search that finds nothing proves little. These routes were open once, and it has to find each where its fix is missing.
@@ -130,4 +132,31 @@ func (k knownRoute) overlay(t *testing.T) string {
 	must(err)
 	must(os.WriteFile(filepath.Join(dir, "overlay.json"), list, 0o600))
 	return filepath.Join(dir, "overlay.json")
+}
+
+// Only runs with more effort have found these routes. Each is open at protocol 3, and must be closed now.
+func TestSearchLongRoutes(t *testing.T) {
+	for name, c := range map[string]struct {
+		gain gains
+		by   route
+	}{
+		"generated,seat.level,admin": {onLowerLevel, route{
+			{"admin", "remove", "ca on node2"},
+			{"admin", "create", "ca on node2, generated"},
+			{"admin", "set mode", "ca on node1 to manual"},
+			{"admin", "take over", "token ca-1 as ca on node3, generated"},
+		}},
+		"bare,slot.set-mode,admin": {knowsMasterCode, route{
+			{"admin", "end escrow", "of the root key"},
+			{"admin", "allow everything", "in test"},
+			{"admin", "replace master", "in test on node1"},
+			{"admin", "take into escrow", "from ca on node1"},
+		}},
+	} {
+		for _, protocol := range []int{3, cluster.Protocol} {
+			if open := newSearch(t, scenarioNamed(t, name, protocol)).replay(c.by).gains()&c.gain != 0; open != (protocol == 3) {
+				t.Errorf("in %s at protocol %d, this route is open: %v%v", name, protocol, open, c.by)
+			}
+		}
+	}
 }

@@ -101,6 +101,8 @@ func (s *State) widening(cmd Command, m Meta) []access.Change {
 			return nil
 		}
 		return s.joining(slot, seat)
+	case *SetEscrowSlot:
+		return s.unwrapping(s.Slots[c.Slot])
 	case *PutSeat: // it tells what an act has done, and the token waits if that was not approved
 		return nil
 	case *RequestApproval, *Approve: // what they are about is compared

@@ -95,7 +95,7 @@ func whereDone(a approvals.View) string {
 		return "/protection"
 	case a.Act == "slot.create":
 		return "/new-slot?label=" + url.QueryEscape(name)
-	case a.Act == "escrow.recover":
+	case a.Act == "escrow.recover", a.Act == "escrow.create":
 		return paths.Escrow
 	case a.Act == "backup.restore":
 		return restorePath

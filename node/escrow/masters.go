@@ -33,7 +33,8 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor cluster.Actor, n NewMas
 			return issuing.Created{}, acts.Refusing(err)
 		}
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageEscrow, Name: "escrow.create", Detail: fmt.Sprintf("master escrow key %q, ID %x, on node/%s", n.Label, id, e.h.Name())}
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageEscrow, Name: "escrow.create", Detail: fmt.Sprintf("master escrow key %q on node/%s", n.Label, e.h.Name()),
+		Outcome: fmt.Sprintf("ID %x", id)} // random, so an approval cannot cover it
 	return e.around.Issuing.Generate(ctx, n.Slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		point, err := pointOf(key)
 		if err != nil {

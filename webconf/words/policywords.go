@@ -61,6 +61,8 @@ var policyWords = map[string]string{
 
 	// These need approval by the policies on other actions.
 	"deletions.confirm": "Delete keys on the other nodes now",
+	"escrow.create":     "Create master escrow key",
+	"escrow.default":    "Choose the slot for escrow",
 	"escrow.drop":       "Remove key from escrow",
 	"escrow.take":       "Keep key in escrow",
 	"key.create":        "Create key with escrow",
