@@ -51,26 +51,33 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 	after := slot
 	after.Seats = with(slot.Seats, seat.Node, seat)
-	own, level := false, 0
-	for _, t := range slot.Former.Tokens {
-		if t.Serial == seat.Serial {
-			own, level = true, t.Level
+	var (
+		had  []Slot // the slot that it has left last, and those that have it
+		last FormerToken
+	)
+	for _, other := range append(s.allSlots(), slot) {
+		for _, t := range other.Former.Tokens {
+			if t.Serial == seat.Serial && !t.Time.Before(last.Time) && (t.Keys > 0 || !t.Listed || other.Label == slot.Label) {
+				had, last = []Slot{other}, t
+			}
 		}
 	}
+	level := last.Level
 	for _, label := range sorted(s.Slots) {
 		other := s.Slots[label]
 		for _, node := range sorted(other.Seats) {
-			switch same := other.Seats[node]; {
-			case same.Serial != seat.Serial:
-			case label == slot.Label:
-				own, level = true, max(level, same.Level)
-			default: // the keys of this slot would appear in that one
+			same := other.Seats[node]
+			if same.Serial != seat.Serial {
+				continue
+			}
+			had, level = append(had, other), max(level, same.Level)
+			if label != slot.Label { // the keys of this slot would appear in that one
 				changes = append(changes, s.arriving(after, other, same, nil)...)
 			}
 		}
 	}
-	if own { // its requester has the code already
-		changes = append(changes, slices.DeleteFunc(s.arriving(slot, after, seat, nil), func(c access.Change) bool { return c.Way != access.Unattended })...)
+	for _, origin := range had { // its requester has the code already
+		changes = append(changes, slices.DeleteFunc(s.arriving(origin, after, seat, nil), func(c access.Change) bool { return c.Way != access.Unattended })...)
 	}
 	if lowers(level, seat.Level) { // the keys could leave it for lower levels
 		changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(slot.Label, Seat{}, level)), From: slot.Label})

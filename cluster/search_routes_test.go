@@ -146,6 +146,11 @@ func TestSearchLongRoutes(t *testing.T) {
 			{"admin", "set mode", "ca on node1 to manual"},
 			{"admin", "take over", "token ca-1 as ca on node3, generated"},
 		}},
+		"known,none,crypto": {opensUnattended, route{
+			{"crypto", "remove", "ca on all nodes"},
+			{"crypto", "take over", "token ca-1 as spare on node1, manual"},
+			{"crypto", "take over", "token ca-2 as spare on node2, generated"},
+		}},
 		"bare,slot.set-mode,admin": {knowsMasterCode, route{
 			{"admin", "end escrow", "of the root key"},
 			{"admin", "allow everything", "in test"},
