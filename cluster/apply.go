@@ -119,6 +119,9 @@ func (c *Cluster) request(ctx context.Context, cmd Command, actor Actor, refused
 			return errorf(e.Code, "%s, and that could not be requested: %s", refused.Message, e.Message)
 		}
 		refused.Approval = id
+		if earlier, found := c.State().replacedBy(id); found {
+			refused.Message += ", because it would now give other access than request " + earlier + " said"
+		}
 	}
 	a := c.State().Approvals[refused.Approval]
 	if needs := c.State().Requirements(a); slices.ContainsFunc(needs, func(r Requirement) bool { return r.Role != needs[0].Role }) {

@@ -32,7 +32,8 @@ type Approval struct {
 	Reason string `json:"reason,omitempty" since:"3"` // code of why what was approved could not be done; see Sentence
 	Values string `json:"values,omitempty" since:"3"`
 
-	From List[string] `json:"from,omitzero" since:"4"` // labels of the slots that its keys come from, where they are new to Slot
+	From  List[string] `json:"from,omitzero" since:"4"`   // labels of the slots that its keys come from, where they are new to Slot
+	Gains string       `json:"gains,omitempty" since:"4"` // digest of who gains access by it: see shown.go
 }
 
 // Vote is one person's approval.
@@ -85,11 +86,11 @@ func (s *State) sameAsker(a Approval, actor Actor, node string) bool {
 }
 
 // actHash is the SHA-256 of everything that an act is: the cluster, the command with all its fields, and
-// who asks where. BeginAct counts without its ID, which is made anew each time.
+// who asks where. BeginAct counts without its ID, which is made anew each time, and without its origins: Approval.Gains covers what they mean.
 func (s *State) actHash(cmd Command, actor Actor, node string) (hash string, data []byte, err error) {
 	if act, ok := cmd.(*BeginAct); ok {
 		plain := *act
-		plain.ID = ""
+		plain.ID, plain.From = "", List[string]{}
 		cmd = &plain
 	}
 	if data, err = json.Marshal(cmd); err != nil {
@@ -191,7 +192,7 @@ func (s *State) passPolicies(cmd Command, m Meta) error {
 		return err
 	}
 	a, asked := s.waiting(hash, m)
-	if !asked {
+	if !asked || s.outdated(a, cmd, m) {
 		a = Approval{Asker: m.Actor, Node: m.Node, Slot: slotOf(cmd)}
 	}
 	if n := s.missing(a, rules); n > 0 {
@@ -307,7 +308,10 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 		return err
 	}
 	if a, asked := s.waiting(hash, m); asked {
-		return refuse("requested-already", a.ID)
+		if !s.outdated(a, cmd, m) {
+			return refuse("requested-already", a.ID)
+		}
+		s.endApproval(a, m, ApprovalWithdrawn, "replaced by "+c.ID+": the action would now give other access than when it was requested")
 	}
 	if _, ok := s.Approvals[c.ID]; ok {
 		return refuse("request-exists", c.ID)
@@ -318,15 +322,18 @@ func (c *RequestApproval) apply(s *State, m Meta) error {
 	}
 	object, detail := cmd.describe()
 	a := Approval{ID: c.ID, Hash: hash, Kind: c.Command, Act: actName(cmd), Object: object, Detail: detail, Slot: slotOf(cmd), Node: m.Node, Asker: m.Actor,
-		Created: m.Time, Expires: m.Time.Add(approvalLife), State: ApprovalWaiting}
-	if act, begins := cmd.(*BeginAct); begins {
-		a.From = ListOf(labels(s.withIDs(act.origins(s)))...)
-	}
+		Created: m.Time, Expires: m.Time.Add(approvalLife), State: ApprovalWaiting, Gains: s.gainsDigest(cmd, m)}
 	if m.Actor.Kind == ByAccount {
 		a.Since = s.Accounts[m.Actor.Name].Created
 	}
 	if c.Command != kindBeginAct || s.Protocol() >= protocolGuards {
 		a.Data = data
+	}
+	if act, begins := cmd.(*BeginAct); begins {
+		a.From = ListOf(labels(s.withIDs(act.origins(s)))...)
+		if act.From != (List[string]{}) { // the hash leaves them out, but the request is compared with them
+			a.Data = c.Data
+		}
 	}
 	s.Approvals = with(s.Approvals, a.ID, a)
 	return nil

@@ -201,7 +201,7 @@ func (c *BeginAct) allowed(s *State, m Meta) error {
 	}
 	switch c.Act {
 	case slotCreate:
-		return check(s.mayCreate(c, m), s.mayBring(c, m), s.roomToRemember(c.Slot))
+		return check(s.mayCreate(c, m), s.mayBring(c, m), s.mayPlace(c, m))
 	case backupRestore:
 		return s.mayBring(c, m)
 	case escrowRecover:

@@ -207,6 +207,17 @@ func (s *State) roomToRemember(label string) error {
 	return nil
 }
 
+// forgetFormer drops all that is remembered of removed tokens.
+func (s *State) forgetFormer() {
+	s.Removed = nil
+	for label, slot := range s.Slots {
+		if !slot.Former.IsZero() {
+			slot.Former = Former{}
+			s.Slots = with(s.Slots, label, slot)
+		}
+	}
+}
+
 const slotForget = "slot.forget"
 
 // ForgetSlot drops what is remembered of the removed slots and tokens with a label. If such a token comes back, it is like any other.

@@ -25,10 +25,8 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 	slot, there := s.Slots[c.Slot]
 	switch {
 	case c.Act == slotCreate:
-		put := PutSeat{Slot: c.Slot, Seat: Seat{Module: c.Module, Serial: cmp.Or(c.Token, unknownToken), Mode: c.Mode, CodeFacts: CodeFacts{Kept: c.Kept}}}
-		s.Acts = map[string]Act{"": c.running(s, m)}
-		slot, seat, err := put.place(s, m)
-		if err != nil {
+		slot, seat, err := c.placed(s, m)
+		if err != nil { // see mayPlace
 			return nil
 		}
 		seat.Adopted = c.Mode == Generated && (seat.Adopted || c.Token != "" && !c.Reclaims)
@@ -44,6 +42,22 @@ func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 		return access.Widened(s.grounds().places(slot), s.grounds().places(after))
 	}
 	return append(c.bringing(s, slot, m.Node), c.changingKey(s, slot)...)
+}
+
+// placed returns the token that an act is to create, and its slot. It changes s, which is a copy.
+func (c *BeginAct) placed(s *State, m Meta) (Slot, Seat, error) {
+	put := PutSeat{Slot: c.Slot, Seat: Seat{Module: c.Module, Serial: cmp.Or(c.Token, unknownToken), Mode: c.Mode, CodeFacts: CodeFacts{Kept: c.Kept}}}
+	s.Acts = map[string]Act{"": c.running(s, m)}
+	return put.place(s, m)
+}
+
+// mayPlace refuses a token that its slot could not take now. It would widen nothing, and the obstacle could be gone a moment later.
+func (s *State) mayPlace(c *BeginAct, m Meta) error {
+	if s.Protocol() < protocolAccess {
+		return nil
+	}
+	_, _, err := c.placed(s.trial(), m)
+	return check(err, s.roomToRemember(c.Slot))
 }
 
 // sharing returns what is widened if a token is one that a slot already has or had, as with an HSM that several nodes reach. It does
@@ -115,6 +129,7 @@ func (c *BeginAct) bringing(s *State, slot Slot, node string) (changes []access.
 	}
 	slot = s.inheriting(slot, origins)
 	for _, origin := range origins {
+		origin.Former = origin.Former.anonymous(func(FormerToken) bool { return true }) // a token that it had was not meant for these keys
 		changes = append(changes, s.arriving(origin, slot, slot.Seats[node], key)...)
 	}
 	return changes

@@ -268,14 +268,18 @@ func (c *RemoveNode) apply(s *State, m Meta) error {
 
 // forgetNode drops all that is known of a node.
 func (s *State) forgetNode(node string, m Meta) {
-	n := s.Nodes[node]
+	n, older := s.Nodes[node], s.Protocol() < protocolAccess
 	s.Nodes = without(s.Nodes, node)
 	s.silence(node, m)
 	s.removeTrust(node)
 	for _, label := range sorted(s.Slots) {
 		s.removeSeat(label, node, m)
 	}
-	s.disinherit(n, m)
+	if older { // the last older node applies its own removal, too, and may hand out a snapshot
+		s.forgetFormer()
+	} else {
+		s.disinherit(n, m)
+	}
 	for _, name := range sorted(s.Apps) {
 		app := s.Apps[name]
 		app.Runs = without(app.Runs, node)

@@ -10,20 +10,41 @@ import (
 // Keys that come into a slot on a token, from a backup or from escrow may be known in other slots, current or removed: their origins.
 // A slot that has nothing of its own takes over the guards of the origin. What is still wider than there needs approval.
 
-// Origins returns the IDs of the other slots that have or had some of these keys, in order. Keys that the slot with the label
-// knows are already under its guards, and do not count.
-func (s *State) Origins(label string, prints []string) (ids []string) {
+// Origins returns the IDs of the other slots that have or had some of the keys on a token, in order. Keys that the slot with the label
+// knows are already under its guards, and do not count. For those that a removed slot with the label knows, only that one counts.
+func (s *State) Origins(label string, prints []string) []string {
 	if s.Protocol() < protocolAccess {
 		return nil
 	}
-	target, there := s.Slots[label]
-	prints = slices.DeleteFunc(slices.Clone(prints), func(fp string) bool { return there && s.knows(target, fp) })
+	var namesakes, others []Slot
 	for _, slot := range s.allSlots() {
-		if (!there || slot.ID() != target.ID()) && slices.ContainsFunc(prints, func(fp string) bool { return s.knows(slot, fp) }) {
+		switch {
+		case slot.Label != label:
+			others = append(others, slot)
+		case s.current(slot):
+			prints = s.unknownTo(prints, slot)
+		default:
+			namesakes = append(namesakes, slot)
+		}
+	}
+	return slices.Sorted(slices.Values(append(s.knowing(namesakes, prints), s.knowing(others, s.unknownTo(prints, namesakes...))...)))
+}
+
+// unknownTo returns the keys that none of some slots knows.
+func (s *State) unknownTo(prints []string, slots ...Slot) []string {
+	return slices.DeleteFunc(slices.Clone(prints), func(fp string) bool {
+		return slices.ContainsFunc(slots, func(slot Slot) bool { return s.knows(slot, fp) })
+	})
+}
+
+// knowing returns the IDs of the slots that know some of the keys.
+func (s *State) knowing(slots []Slot, prints []string) (ids []string) {
+	for _, slot := range slots {
+		if slices.ContainsFunc(prints, func(fp string) bool { return s.knows(slot, fp) }) {
 			ids = append(ids, slot.ID())
 		}
 	}
-	return slices.Sorted(slices.Values(ids))
+	return ids
 }
 
 // allSlots returns the current slots and then the removed ones, each in order.
@@ -73,23 +94,28 @@ func (c *BeginAct) origins(s *State) []string {
 	if s.Protocol() < protocolAccess {
 		return nil
 	}
+	var ids []string
 	switch c.Act {
 	case backupRestore, escrowRecover:
-		var prints []string
+		prints, home := []string{}, c.Slot
 		for _, k := range c.Keys.Items() {
 			prints = append(prints, k.Fingerprint)
 		}
-		return s.Origins(c.Slot, prints)
+		if c.Act == escrowRecover && len(prints) > 0 {
+			home = s.Escrow.Keys[prints[0]].Slot
+		}
+		// The slot that the copy was made in always counts: anyone with a token's code can put an object with a key's fingerprint there.
+		homes := slices.DeleteFunc(s.allSlots(), func(slot Slot) bool { return slot.Label != home || slot.Label == c.Slot && s.current(slot) })
+		ids = append(s.Origins(c.Slot, prints), s.knowing(homes, prints)...)
 	case slotCreate:
-		ids := c.From.Items()
+		ids = c.From.Items()
 		for _, slot := range s.allSlots() { // serial numbers are not unique, so under another label only the keys count
 			if _, known := slot.Former.token(c.Module, c.Token); known && slot.Label == c.Slot {
 				ids = append(ids, slot.ID())
 			}
 		}
-		return slices.Compact(slices.Sorted(slices.Values(ids)))
 	}
-	return nil
+	return slices.Compact(slices.Sorted(slices.Values(ids)))
 }
 
 // token finds the token that left last among those with a module and serial number.
@@ -177,16 +203,40 @@ func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 			return
 		}
 	}
-	slot.Former.Tokens = slices.Clone(slot.Former.Tokens)
-	for i, t := range slot.Former.Tokens {
-		if t.Node == seat.Node && t.Serial == seat.Serial && t.Module == seat.Module { // the same device, with other keys and another code
-			seat.Level, slot.Former.Tokens[i].Serial = t.Level, ""
+	if t, known := slot.Former.token(seat.Module, seat.Serial); known && t.Node == seat.Node {
+		seat.Level = t.Level // the same device, with other keys and another code
+	}
+	slot.Former = slot.Former.overwritten(*seat)
+	for _, slots := range []*map[string]Slot{&s.Slots, &s.Removed} {
+		for name, other := range *slots {
+			if _, known := other.Former.token(seat.Module, seat.Serial); known {
+				other.Former = other.Former.overwritten(*seat)
+				*slots = with(*slots, name, other)
+			}
 		}
 	}
 	if created.Reclaims { // it left before the cluster remembered tokens, or was forgotten
 		slot.Former.Tokens = append(slot.Former.Tokens, FormerToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: Generated, Time: created.Started})
 		seat.From = ListOf(append(seat.From.Items(), slot.ID())...)
 	}
+}
+
+// overwritten returns f without the serial number of a token that was initialized again, so that the new one cannot pass for it.
+func (f Former) overwritten(seat Seat) Former {
+	return f.anonymous(func(t FormerToken) bool {
+		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
+	})
+}
+
+// anonymous returns f without the serial numbers of some tokens. Their grants then cover those of no other token.
+func (f Former) anonymous(which func(FormerToken) bool) Former {
+	f.Tokens = slices.Clone(f.Tokens)
+	for i, t := range f.Tokens {
+		if which(t) {
+			f.Tokens[i].Serial = ""
+		}
+	}
+	return f
 }
 
 // arriving returns what is wider for keys in a slot than in one of their origins. They come on or to the token seat. key is set if it

@@ -193,7 +193,8 @@ func TestNothingIsRememberedAmongOlderMembers(t *testing.T) {
 	s.Nodes = with(s.Nodes, "node2", n)
 	s = play(t, s, step{"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("200")}}, step{"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("201")}}, rootLeaves)
 	last := play(t, s, step{"node2", daemon2, &LeaveSlot{Slot: "root", Serial: "201"}})
-	for _, s := range []*State{s, last} {
+	upgraded := play(t, s, step{"node1", anna, &RemoveNode{Node: "node2"}})
+	for _, s := range []*State{s, last, upgraded} {
 		if since := fieldsSince(reflect.ValueOf(s)); since > 3 {
 			t.Errorf("the state needs protocol %d", since)
 		}

@@ -62,6 +62,7 @@ var refusals = map[string]refusal{
 	"own-requests-full":        {Full, "%s of your requests are waiting for approval, which is the maximum: withdraw one first"},
 	"requests-full":            {Full, "%s requests are waiting for approval, which is the maximum: some have to be decided or withdrawn first"},
 	"no-request":               {NotFound, "there is no request %q"},
+	"request-outdated":         {Changed, "the request %s would now give other access than when it was made: its requester has to repeat the action, which creates a new request"},
 	"request-expired":          {Expired, "the request %s has expired: the requester has to ask again"},
 	"request-ended":            {Conflict, "the request %s is closed already (%s)"},
 	"approver-without-account": {Denied, "only people with an account can approve: log in with yours"},

@@ -126,6 +126,9 @@ func (c *Approve) apply(s *State, m Meta) error {
 	if err := s.mayDecide(a, m.Actor); err != nil {
 		return err
 	}
+	if a.Repeats() && s.Outdated(a) { // for a command, see after
+		return refuse("request-outdated", c.ID)
+	}
 	if c.Signature == nil && s.NeedsSignature(a) {
 		return refuse("approval-unsigned")
 	}
@@ -160,7 +163,11 @@ func (c *Approve) apply(s *State, m Meta) error {
 // approval and nothing else.
 func (c *Approve) after(s *State, m Meta) {
 	a := s.Approvals[c.ID]
-	if a.Repeats() || s.missing(a, s.rules(a)) > 0 {
+	if a.Repeats() {
+		return
+	}
+	outdated := s.Outdated(a) // it ends with any vote, with the cause if there is one
+	if !outdated && s.missing(a, s.rules(a)) > 0 {
 		return
 	}
 	cmd, err := decodeCommand(a.Kind, a.Data)
@@ -171,7 +178,10 @@ func (c *Approve) after(s *State, m Meta) {
 	m = Meta{Time: m.Time, Node: a.Node, Actor: a.Asker}
 	object, detail := cmd.describe()
 	trial := *s
-	if err := s.carryOut(&trial, a, cmd, m); err != nil {
+	if err = s.carryOut(&trial, a, cmd, m); err == nil && outdated {
+		err = refuse("request-outdated", a.ID)
+	}
+	if err != nil {
 		s.fail(a, m, asError(err), Entry{Act: cmd.Kind(), Object: object})
 		return
 	}

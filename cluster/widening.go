@@ -90,11 +90,10 @@ func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Poli
 
 // widening returns what a command would widen. One that would be refused widens nothing.
 func (s *State) widening(cmd Command, m Meta) []access.Change {
-	after := *s
-	after.Audit, after.Checkpoints = nil, nil // their arrays belong to the States that are real
+	after := s.trial()
 	switch c := cmd.(type) {
 	case *BeginAct:
-		return c.intended(&after, m)
+		return c.intended(after, m)
 	case *AdmitSeat:
 		slot, seat, err := s.seat(c.Slot, c.Node)
 		if err != nil {
@@ -108,10 +107,17 @@ func (s *State) widening(cmd Command, m Meta) []access.Change {
 	case *RequestApproval, *Approve: // what they are about is compared
 		return nil
 	}
-	if cmd.apply(&after, m) != nil {
+	if cmd.apply(after, m) != nil {
 		return nil
 	}
-	return compare(s, &after)
+	return compare(s, after)
+}
+
+// trial returns a copy to which a command can be applied without consequences.
+func (s *State) trial() *State {
+	trial := *s
+	trial.Audit, trial.Checkpoints = nil, nil // their arrays belong to the States that are real
+	return &trial
 }
 
 // joining returns what is widened when a token takes part in a slot: for the keys of the slot, and for those that it brings.
@@ -121,6 +127,7 @@ func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
 	after.Seats = with(slot.Seats, seat.Node, seat)
 	for _, origin := range s.withIDs(seat.From.Items()) {
 		if origin.ID() != slot.ID() {
+			origin.Former = origin.Former.anonymous(func(t FormerToken) bool { return t.Serial != seat.Serial })
 			changes = append(changes, s.arriving(origin, after, seat, nil)...)
 		}
 	}
@@ -137,58 +144,19 @@ func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
 // vacancy takes their place.
 func (s *State) guardedPlaces(slot Slot) (places []access.Grant, guarded bool) {
 	places = s.grounds().places(slot)
-	former := slot.formerPlaces()
-	if !slices.ContainsFunc(places, func(g access.Grant) bool { return g.Way == access.Node && !g.Waits }) {
-		recent := func(t FormerToken) bool {
-			return !t.Waited && (s.Backup.After == nil || t.Time.After(s.Backup.After.Time))
+	if slices.ContainsFunc(places, func(g access.Grant) bool { return g.Way == access.Node && !g.Waits }) {
+		if slot.Former.stranded() { // people still guard those keys, but a serial number does not prove that a token is the same
+			slot.Former = slot.Former.anonymous(func(FormerToken) bool { return true })
+			places = append(places, slices.DeleteFunc(slot.formerPlaces(), func(g access.Grant) bool { return !g.HeldByPeople() })...)
 		}
-		return append(places, former...), slices.ContainsFunc(slot.Former.Tokens, recent)
+		return places, true
 	}
-	if slot.Former.stranded() { // people still guard those keys, but a serial number does not prove that a token is the same
-		for _, g := range former {
-			if g.Token = ""; g.HeldByPeople() {
-				places = append(places, g)
-			}
-		}
-	}
-	return places, true
-}
-
-// AccessChanges returns who would gain access by what a request is about, if it were carried out now.
-func (s *State) AccessChanges(a Approval) (changes []access.Change) {
-	cmd := a.Asks()
-	if cmd == nil {
-		return nil
-	}
-	type about struct {
-		way                     access.Way
-		name, slot, node, token string
-	}
-	seen := map[about]bool{}
-	for _, c := range append(s.widening(cmd, s.asking(a)), s.receiving(cmd)...) {
-		if it := (about{c.Way, c.Name, c.Slot, c.Node, c.Token}); !c.Barred && !seen[it] {
-			seen[it], changes = true, append(changes, c)
+	var last FormerToken // the others have left while it went on, so it may have keys that they are not to get
+	for _, t := range slot.Former.Tokens {
+		if !t.Waited {
+			last = t
 		}
 	}
-	return changes
-}
-
-// receiving returns the grants of the tokens to which a command sends keys of their own slot. That is no widening: they were
-// let in to get keys. But those who approve want to know who has them.
-func (s *State) receiving(cmd Command) (changes []access.Change) {
-	var nodes []string
-	switch c := cmd.(type) {
-	case *BeginAct:
-		nodes = c.Nodes.Items()
-	case *ReleaseKeys:
-		nodes = c.Nodes
-	case *RestoreKeys:
-		nodes = []string{c.Node}
-	}
-	for _, g := range s.grounds().places(s.Slots[slotOf(cmd)]) {
-		if g.Token != "" && slices.Contains(nodes, g.Node) {
-			changes = append(changes, access.Change{Grant: g})
-		}
-	}
-	return changes
+	slot.Former = slot.Former.anonymous(func(t FormerToken) bool { return t != last })
+	return append(places, slot.formerPlaces()...), last.Node != "" && (s.Backup.After == nil || last.Time.After(s.Backup.After.Time))
 }

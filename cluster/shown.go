@@ -1,0 +1,96 @@
+package cluster
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+// People approve an act together with who gains access by it. A request keeps a digest of that, and holds only while it is the same.
+// Otherwise its requester could replace a harmless token by one of their own between the approval and the act.
+
+// AccessChanges returns who would gain access by what a request is about, if it were carried out now.
+func (s *State) AccessChanges(a Approval) (changes []access.Change) {
+	cmd := a.Asks()
+	if cmd == nil {
+		return nil
+	}
+	type about struct {
+		way                     access.Way
+		name, slot, node, token string
+	}
+	seen := map[about]bool{}
+	for _, c := range s.gains(cmd, s.asking(a)) {
+		if it := (about{c.Way, c.Name, c.Slot, c.Node, c.Token}); !c.Barred && !seen[it] {
+			seen[it], changes = true, append(changes, c)
+		}
+	}
+	return changes
+}
+
+func (s *State) gains(cmd Command, m Meta) []access.Change {
+	return append(s.widening(cmd, m), s.receiving(cmd)...)
+}
+
+// receiving returns the grants of the tokens to which a command sends keys of their own slot. That is no widening: they were
+// let in to get keys. But those who approve want to know who has them.
+func (s *State) receiving(cmd Command) (changes []access.Change) {
+	var nodes []string
+	switch c := cmd.(type) {
+	case *BeginAct:
+		nodes = c.Nodes.Items()
+	case *ReleaseKeys:
+		nodes = c.Nodes
+	case *RestoreKeys:
+		nodes = []string{c.Node}
+	}
+	for _, g := range s.grounds().places(s.Slots[slotOf(cmd)]) {
+		if g.Token != "" && slices.Contains(nodes, g.Node) {
+			changes = append(changes, access.Change{Grant: g})
+		}
+	}
+	return changes
+}
+
+// gainsDigest identifies who would gain access by a command. It leaves out what changes with other work and adds nobody: in how many
+// slots a grant holds, and the routes between tokens that take part.
+func (s *State) gainsDigest(cmd Command, m Meta) string {
+	if s.Protocol() < protocolAccess {
+		return ""
+	}
+	var lines []string
+	for _, c := range s.gains(cmd, m) {
+		if c.Way != access.Copy && !c.Eased() {
+			sum := sha256.Sum256([]byte(c.Terms))
+			lines = append(lines, terms(append([]string{string(c.Way), c.Name, c.Node, c.Token, c.From, strconv.Itoa(c.Together), hex.EncodeToString(sum[:])}, c.Members...)...))
+		}
+	}
+	slices.Sort(lines)
+	sum := sha256.Sum256([]byte(strings.Join(slices.Compact(lines), "\n")))
+	return hex.EncodeToString(sum[:])
+}
+
+// Outdated reports whether a waiting request would now give other access than when it was made. It can no longer be approved or used.
+func (s *State) Outdated(a Approval) bool {
+	cmd := a.Asks()
+	return a.State == ApprovalWaiting && cmd != nil && s.outdated(a, cmd, s.asking(a))
+}
+
+func (s *State) outdated(a Approval, cmd Command, m Meta) bool {
+	return a.Gains != "" && a.Gains != s.gainsDigest(cmd, m)
+}
+
+// replacedBy returns the outdated request that another one has replaced.
+func (s *State) replacedBy(id string) (earlier string, found bool) {
+	a := s.Approvals[id]
+	for _, other := range s.Approvals {
+		if other.Hash == a.Hash && other.State == ApprovalWithdrawn && other.Ended.Equal(a.Created) {
+			return other.ID, true
+		}
+	}
+	return "", false
+}
