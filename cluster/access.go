@@ -244,7 +244,50 @@ func (s *State) SlotAccess(label string, now time.Time) []access.Grant {
 	if !there {
 		return nil
 	}
-	return effective(s.grounds().all(slot, nil), now)
+	return effective(append(s.located(slot, s.grounds().all(slot, nil)), slot.lostPlaces()...), now)
+}
+
+// RemovedAccess is SlotAccess for the removed slots with a label.
+func (s *State) RemovedAccess(label string, now time.Time) (grants []access.Grant) {
+	g := s.grounds()
+	g.removed = true
+	for _, id := range sorted(s.Removed) {
+		if slot := s.Removed[id]; slot.Label == label {
+			grants = slices.Concat(grants, s.located(slot, g.all(slot, nil)), slot.lostPlaces())
+		}
+	}
+	return effective(asRemoved(grants), now)
+}
+
+func asRemoved(grants []access.Grant) []access.Grant {
+	for i := range grants {
+		grants[i].Removed = true
+	}
+	return grants
+}
+
+// lostPlaces returns the tokens that a slot lost before a restore, and who has their codes.
+func (s Slot) lostPlaces() (grants []access.Grant) {
+	for _, v := range s.Vacant {
+		for _, g := range tokenGrants(FormerToken{Node: v.Node, Mode: v.Mode, Kept: v.Kept}) {
+			g.Slot, g.Removed, g.Lost = s.Label, true, true
+			grants = append(grants, g)
+		}
+	}
+	return grants
+}
+
+// located adds to the grants of a slot where its removed tokens are now.
+func (s *State) located(slot Slot, grants []access.Grant) []access.Grant {
+	for _, t := range slot.Former.Tokens {
+		label := s.NowIn(slot, t)
+		for i, g := range grants {
+			if g.Removed && g.Node == t.Node && g.Token == t.Serial {
+				grants[i].NowIn = label
+			}
+		}
+	}
+	return grants
 }
 
 // effective leaves out what gives nobody access now.
@@ -260,6 +303,11 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 		}
 	}
 	e, kept := s.Escrow.Keys[fingerprint]
+	if len(grants) == 0 { // its slot is forgotten, but backups and escrow may still bring it back
+		g := s.grounds()
+		g.removed = true
+		grants = asRemoved(inSlot(e.Slot, append(g.people(Slot{}), g.backups()...)))
+	}
 	if !kept {
 		return effective(grants, now)
 	}
@@ -267,7 +315,7 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 	for _, slot := range s.allSlots() { // the code of a token with the master escrow key is enough to unwrap the copy there
 		if s.knows(slot, e.Master) {
 			for _, g := range s.accessIn(slot, e.Master) {
-				if g.ViaEscrow = true; g.Token != "" || g.Way == access.Custodians || g.Way == access.App || g.Way == access.AppManual {
+				if g.ViaEscrow = true; g.Token != "" || g.Lost || g.Way == access.Custodians || g.Way == access.App || g.Way == access.AppManual {
 					grants = append(grants, g)
 				}
 			}
@@ -280,7 +328,11 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 func (s *State) accessIn(slot Slot, fp string) []access.Grant {
 	g, key := s.grounds(), s.keyFacts(slot, fp)
 	g.removed = !s.current(slot)
-	grants := g.all(slot, &key)
+	grants := s.located(slot, g.all(slot, &key))
+	lost := s.lostBy(slot)
+	if _, had := lost[fp]; had || lost == nil { // the backups of older releases do not list the keys
+		grants = append(grants, slot.lostPlaces()...)
+	}
 	for i := range grants {
 		grant := &grants[i]
 		if grant.Removed = grant.Removed || g.removed; !grant.Removed && grant.Node != "" {

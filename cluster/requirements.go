@@ -1,6 +1,11 @@
 package cluster
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
 
 // What people are shown about the approvals that something needs. Nothing here is used to decide.
 
@@ -31,3 +36,43 @@ func (s *State) NeedsApproval(cmd Command, actor Actor, node string, now time.Ti
 
 // ComparesAccess reports whether all members remember removed tokens, and authorize by comparing who has access.
 func (s *State) ComparesAccess() bool { return s.Protocol() >= protocolAccess }
+
+// BarredChanges returns the accounts that would get a role for the keys of a request, but that the slot does not admit. AccessChanges
+// leaves them out, although they can be why it needs approval.
+func (s *State) BarredChanges(a Approval) []access.Change {
+	cmd := a.Asks()
+	if cmd == nil {
+		return nil
+	}
+	return slices.DeleteFunc(s.widening(cmd, s.asking(a)), func(c access.Change) bool { return !c.Barred })
+}
+
+// OriginsOf returns the labels of the slots that the keys of a request come from now. Approval.From has those of its time.
+func (s *State) OriginsOf(a Approval) []string {
+	if act, begins := a.Asks().(*BeginAct); begins {
+		return labels(s.withIDs(act.origins(s)))
+	}
+	return nil
+}
+
+// Inherited returns the slot of a request with the uses and accounts that it would take over from the origin of the keys, if any.
+func (s *State) Inherited(a Approval) Slot {
+	slot := s.Slots[a.Slot]
+	if act, begins := a.Asks().(*BeginAct); begins {
+		return s.inheriting(slot, s.withIDs(act.origins(s)))
+	}
+	return slot
+}
+
+// NowIn returns the label of the slot that has a token which has left another; empty if none does. Serial numbers are not unique, so
+// on another node the token must have brought keys of that slot.
+func (s *State) NowIn(left Slot, t FormerToken) string {
+	for _, label := range sorted(s.Slots) {
+		for node, seat := range s.Slots[label].Seats {
+			if t.Serial != "" && seat.Serial == t.Serial && (node == t.Node && seat.Module == t.Module || slices.Contains(seat.From.Items(), left.ID())) {
+				return label
+			}
+		}
+	}
+	return ""
+}

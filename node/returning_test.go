@@ -224,6 +224,9 @@ func TestTokenComesBackElsewhere(t *testing.T) {
 	if open, _ := d.m.node.modules[0].Token(serial).Holds(nil); open {
 		t.Error("the token stays open while its request waits")
 	}
+	if asked == nil || !strings.Contains(asked.Error(), "the login showed that the token has keys of other slots (ca and plain)") {
+		t.Errorf("the requester reads: %v", asked)
+	}
 	if from := d.approve(asked).From.Items(); !slices.Equal(from, []string{"ca", "plain"}) {
 		t.Errorf("the request names the slots %v", from)
 	}

@@ -17,7 +17,7 @@ func whoCan(s *situation.Situation) whocan.Moment {
 
 func apiSlotAccess(c *call) (whocan.Answer, error) {
 	s, label := c.look(), c.Param("label")
-	if _, known := s.State.Slots[label]; !known {
+	if _, known := s.State.Slots[label]; !known && len(c.m.Slots.Removed(label)) == 0 {
 		return whocan.Answer{}, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", label)}
 	}
 	return whoCan(s).Slot(label), nil

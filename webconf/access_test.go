@@ -5,13 +5,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 // TestWhoCanUse reads the answer on pages and in the API, and what a request that no policy asks for would add.
@@ -71,6 +74,96 @@ func TestWhoCanUse(t *testing.T) {
 	}) {
 		t.Errorf("after the removal: %+v", answer)
 	}
-	api.ask(http.MethodGet, "/slots/CA/access", nil, http.StatusNotFound, nil)
+	api.ask(http.MethodGet, "/slots/CA/access", nil, http.StatusOK, &answer)
+	if !answer.OnRemovedTokens() {
+		t.Errorf("the removed slot: %+v", answer)
+	}
+	api.ask(http.MethodGet, "/slots/none/access", nil, http.StatusNotFound, nil)
 	api.ask(http.MethodGet, "/slots/CA/key/none/access", nil, http.StatusNotFound, nil)
+}
+
+// TestWhatStaysBehind reads what pages say about codes, copies, tokens and requests that outlast a change.
+func TestWhatStaysBehind(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply := func(cmd cluster.Command) {
+		t.Helper()
+		_, err := a.Cluster.Apply(t.Context(), cmd, root)
+		must(err)
+	}
+	alice, carl, api := a.loggedIn(t), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer}), newSocket(t, a.web)
+	a.colleague(t, "sofie", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	a.slot(t, "CA", cluster.Manual)
+	a.slot(t, "vault", cluster.Generated)
+	a.slot(t, "spare", cluster.Generated)
+	apply(&cluster.SetPartition{Slot: "vault", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
+	_, err := a.Escrow.CreateMaster(t.Context(), root, escrow.NewMaster{Slot: "vault", Label: "master"})
+	must(err)
+	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root", Kind: cluster.UseCA, Escrow: true})
+	must(err)
+	eventually(t, "the key is listed", func() bool { return a.State().Keys["CA"]["node1"].Keys[key.Fingerprint].Use == cluster.UseCA })
+	apply(&cluster.SetPartition{Slot: "CA", Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}})
+
+	apply(&cluster.PutApp{App: cluster.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}}})
+	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "keeps any code that it got for slot CA")
+
+	left, err := a.Slots.Remove(t.Context(), root, "CA", true)
+	must(err)
+	page := "/escrow/keys/" + key.Fingerprint
+	carl.get(page).wants(t, http.StatusOK, "Removed tokens may still have it.")
+	carl.get("/slots/CA/forget").wants(t, http.StatusForbidden, "forget its removed tokens")
+	alice.get("/slots/CA/forget").wants(t, http.StatusOK, "Escrow still has the key root.")
+
+	// The slot of a request is removed. The record with which a restore begins stands in for a whole one.
+	a.slot(t, "gone", cluster.Manual)
+	apply(&cluster.SetPartition{Slot: "gone", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
+	restore := acts.Act{Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/gone", Key: cluster.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
+	_, err = a.Cluster.Apply(t.Context(), restore.Begin(cluster.NewID()), cluster.Actor{Kind: cluster.ByAccount, Name: "carl"})
+	if approvalOf(err) == "" {
+		t.Fatalf("got %v, want a request", err)
+	}
+	request := "/approvals/" + approvalOf(err)
+	_, err = a.Slots.Remove(t.Context(), root, "gone", true)
+	must(err)
+	carl.get(request).wants(t, http.StatusOK, "needs no approval now, or is no longer possible", "Withdraw request")
+
+	// A request is approved, and then somebody else would gain access by it.
+	must(a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, cluster.SecurityOfficer, nil))
+	request = carl.post(page+"/recover", "slot", "spare").location()
+	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the uses and accounts", "to be put into slot spare")
+	alice.approves(request)
+	apply(&cluster.PutApp{App: cluster.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}})
+	for name, b := range map[string]*browser{"alice": alice, "carl": carl} {
+		r := b.get(request)
+		r.wants(t, http.StatusOK, "This request is outdated.")
+		if strings.Contains(r.body, "Approve request") || strings.Contains(r.body, "ready to run") || strings.Contains(r.body, "Reject request") != (name == "alice") {
+			t.Errorf("%s is offered: %s", name, r.text())
+		}
+		if n := approvals.WaitFor(a.State(), cluster.Actor{Kind: cluster.ByAccount, Name: name}, time.Now()); n > 0 {
+			t.Errorf("%d requests wait for %s", n, name)
+		}
+	}
+	alice.get("/approvals").wants(t, http.StatusOK, "Cannot be approved", "Outdated")
+	var v approvals.View
+	if api.ask(http.MethodGet, request, nil, http.StatusOK, &v); !v.Outdated || v.Stalled == "" || v.Ready() {
+		t.Errorf("in the API: %+v", v)
+	}
+	alice.approves(carl.post(page+"/recover", "slot", "spare").location())
+	carl.follow(carl.post(page+"/recover", "slot", "spare")).wants(t, http.StatusOK, "Slot spare takes over the uses and accounts", "Accounts: carl.")
+
+	must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "moved", Serial: left.Serial, Mode: cluster.Manual, Code: []byte(testCode)}))
+	if r := alice.get("/slots"); !strings.Contains(r.body, `now in slot <a href="/slots/moved">`) || strings.Contains(r.text(), "Take back the token of slot CA") {
+		t.Errorf("a token that is in another slot: %s", r.text())
+	}
+
+	must(a.Approvals.SetPolicy(t.Context(), root, "slot.partition", 1, cluster.SecurityOfficer, nil))
+	request = alice.post("/slots/CA/forget", "name", "CA").location()
+	alice.get(request).wants(t, http.StatusOK, "Given up: the uses and accounts", "Escrow still has the key root.")
 }

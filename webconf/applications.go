@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -209,6 +210,9 @@ func putApplication(c *call, a cluster.App, old *cluster.App, f *form, replaces 
 	if f.ok() {
 		err := c.m.Apps.Put(c.Request().Context(), c.actor, a, replaces)
 		if err == nil {
+			if old != nil {
+				c.warnOfCodes(*old, a)
+			}
 			return c.done(paths.Application(a.Name), fmt.Sprintf("Application %s has been saved.", a.Name))
 		}
 		if f.outdated(err) && old != nil {
@@ -226,6 +230,13 @@ func putApplication(c *call, a cluster.App, old *cluster.App, f *form, replaces 
 	return showApplication(c, old, f)
 }
 
+// warnOfCodes says which codes an application keeps although it no longer gets them.
+func (c *call) warnOfCodes(before, after cluster.App) {
+	if text := whocan.KeepsCodes(before, after); text != "" {
+		c.warn(text)
+	}
+}
+
 // removeApplication wants the name typed, so that nobody removes the wrong one.
 func removeApplication(c *call) error {
 	a, err := c.application()
@@ -237,6 +248,7 @@ func removeApplication(c *call) error {
 		if err := c.m.Apps.Remove(c.Request().Context(), c.actor, a.Name); err != nil {
 			return err
 		}
+		c.warnOfCodes(a, cluster.App{})
 		return c.done("/applications", fmt.Sprintf("Application %s has been removed. The program itself was not changed.", a.Name))
 	})
 }

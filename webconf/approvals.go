@@ -12,12 +12,13 @@ import (
 )
 
 type approvalsView struct {
-	Now   []approvals.View // approved, and to be done by the person who looks
-	ForMe []approvals.View // wait for the person who looks
-	Open  []approvals.View // the others that wait
-	Ready []approvals.View // approved, and to be done by others
-	Ended []approvals.View
-	None  bool // no policy asks for any
+	Now     []approvals.View // approved, and to be done by the person who looks
+	ForMe   []approvals.View // wait for the person who looks
+	Open    []approvals.View // the others that wait
+	Ready   []approvals.View // approved, and to be done by others
+	Stalled []approvals.View // wait in vain
+	Ended   []approvals.View
+	None    bool // no policy asks for any
 
 	Tight []approvals.PolicyView // policies with nobody to spare
 }
@@ -41,6 +42,8 @@ func newApprovalsView(list []approvals.View, policies []approvals.PolicyView) ap
 		switch {
 		case a.State != cluster.ApprovalWaiting:
 			v.Ended = append(v.Ended, a)
+		case a.Stalled != "":
+			v.Stalled = append(v.Stalled, a)
 		case a.Ready() && a.Mine:
 			v.Now = append(v.Now, a)
 		case a.Ready():
@@ -61,8 +64,10 @@ func approvalMark(a approvals.View) words.Mark {
 		return words.Mark{Tone: "warn", Icon: "alert", Word: "Approved: ready to run"}
 	case a.Ready():
 		return words.Mark{Tone: "ok", Icon: "ok", Word: "Approved, not run yet"}
+	case a.Outdated:
+		return words.Mark{Tone: "warn", Icon: "alert", Word: "Outdated"}
 	case a.State == cluster.ApprovalWaiting && a.Needs == 0:
-		return words.Mark{Tone: "mute", Icon: "info", Word: "No longer needs approval"}
+		return words.Mark{Tone: "mute", Icon: "info", Word: "Not needed, or no longer possible"}
 	case a.State == cluster.ApprovalWaiting:
 		p := a.Progress()
 		return words.Mark{Tone: "warn", Icon: "wait", Word: fmt.Sprintf("Waiting: %d of %d", p.Has, p.Needs)}

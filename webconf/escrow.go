@@ -171,9 +171,14 @@ func newEscrowedPage(v escrowedView, f *form) page {
 // recoverKey asks others to approve that a key comes back. Once they have, it does what was approved.
 func recoverKey(c *call) error {
 	f := c.readForm("recover")
+	before := c.m.State()
 	job, err := c.m.Escrow.Recover(c.Request().Context(), c.actor, escrow.Recovery{Key: c.Param("fingerprint"), Slot: f.text("slot")})
 	if err != nil {
 		return c.again(f, "slot", err, showEscrowed)
+	}
+	label := strings.TrimPrefix(job.Object, "slot/")
+	if text := whocan.TakesOver(before.Slots[label], c.m.State().Slots[label]); text != "" {
+		return c.done(paths.Job(job.ID), text)
 	}
 	return c.redirect(paths.Job(job.ID))
 }

@@ -63,7 +63,7 @@ func TestEscrowPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := "/escrow/keys/" + fp
-	eventually(t, "the page says that the key is lost", func() bool { return strings.Contains(carl.get(page).body, "No HSM has it any more.") })
+	eventually(t, "the page says that the key is lost", func() bool { return strings.Contains(carl.get(page).body, "No slot has it any more.") })
 	vera.get(page).wants(t, http.StatusOK, "Who can use this key", "No token of a current slot is known to have this key.", "Can open the copy in escrow")
 	carl.post(page+"/recover", "slot", "CA").wants(t, http.StatusUnprocessableEntity, "nobody can recover a key from escrow alone")
 	if err := a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, cluster.Auditor, nil); err != nil {

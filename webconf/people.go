@@ -291,7 +291,7 @@ var rightWords = map[cluster.Permission]string{
 	cluster.MayManageAccounts: "Manage accounts, roles and temporary passwords",
 	cluster.MayManageNodes:    "Invite and remove nodes",
 	cluster.MayManageTrust:    "Change trust between nodes",
-	cluster.MayManageCodes:    "Change who holds the code of a slot",
+	cluster.MayManageCodes:    "Change who holds the code of a slot, or forget its removed tokens",
 	cluster.MayManageSlots:    "Create slots and change their codes",
 	cluster.MayActivate:       "Open and close slots",
 	cluster.MayManageKeys:     "Rename, remove and destroy keys",

@@ -27,7 +27,7 @@ func removedSlots(list []slots.Removed, s *cluster.State, node string) (rows []r
 		}
 		_, seated := s.Slots[r.Slot].Seats[node]
 		for _, t := range r.Tokens {
-			if t.Node == node && t.Serial != "" && !seated && (t.KeepsCode || t.Mode == cluster.Manual) {
+			if t.Node == node && t.Serial != "" && t.NowIn == "" && !seated && (t.KeepsCode || t.Mode == cluster.Manual) {
 				row.Again = "/new-slot?" + url.Values{"label": {r.Slot}, "module": {t.Module}, "serial": {t.Serial}}.Encode()
 			}
 		}
@@ -65,6 +65,15 @@ func (removedSlot) TokenGuards(t slots.RemovedToken) string {
 type forgetView struct {
 	Label   string
 	Removed []removedSlot
+}
+
+// Copies says which copies of the keys stay.
+func (v forgetView) Copies() []string {
+	var list []slots.Removed
+	for _, r := range v.Removed {
+		list = append(list, r.Removed)
+	}
+	return slots.Copies(list)
 }
 
 func forgetPage(c *call) error { return showForget(c, newForm("forget", nil)) }

@@ -33,7 +33,7 @@ func statusPage(c *call) error {
 		switch {
 		case a.Ready() && a.Mine:
 			s.Approved = append(s.Approved, a)
-		case a.State == cluster.ApprovalWaiting && !a.Ready():
+		case a.State == cluster.ApprovalWaiting && !a.Ready() && a.Stalled == "":
 			s.Waiting++
 		}
 	}

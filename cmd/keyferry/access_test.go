@@ -25,6 +25,12 @@ func accessByCommand(t *testing.T, d *testDemo) {
 	if a := asJSON[whocan.Answer](t, d, 0, "keys", "access", demoCA, "foreign"); a.Key == "" || !a.Enforced || len(a.Grants) == 0 {
 		t.Errorf("as JSON: %+v", a)
 	}
+	d.says(t, 0, "Usage: keyferry keys access SLOT KEY", "", "keys", "access", demoCA)
+	d.must(t, 0, "", "apps", "add", "former", "--slot", demoAuto)
+	var out strings.Builder
+	if err := newApp(strings.NewReader(""), &out, &out).run(t.Context(), []string{"apps", "remove", "former", "--socket", d.Nodes[0].Socket}); err != nil || !strings.Contains(out.String(), "keyferry slots rotate "+demoAuto) {
+		t.Errorf("apps remove: %v\n%s", err, &out)
+	}
 	d.says(t, 0, "no slot", "", "slots", "access", "nowhere")
 	d.says(t, 0, "no node holds a key", "", "keys", "access", demoCA, "nothing")
 }
@@ -41,6 +47,17 @@ func TestRequestIsExplained(t *testing.T) {
 	for _, text := range []string{"1 of 2", "tess (keys from slot ca)", "under the policy on “Recover key from escrow”", "even without a policy", "Keys from slot ca", "Before: less", "long\n      long"} {
 		if !strings.Contains(out.String(), text) {
 			t.Errorf("%q is missing:\n%s", text, &out)
+		}
+	}
+}
+
+func TestRequestThatWaitsInVain(t *testing.T) {
+	for want, v := range map[string]approvals.View{
+		"outdated":           {State: cluster.ApprovalWaiting, Repeats: true, Has: 1, Needs: 1, Outdated: true, Stalled: "why"},
+		"no longer possible": {State: cluster.ApprovalWaiting, Stalled: "why"},
+	} {
+		if got := stateOf(v) + ", " + progressOf(v); !strings.Contains(got, want) || !strings.HasSuffix(got, "0 given") {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

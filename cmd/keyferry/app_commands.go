@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/spf13/cobra"
@@ -155,7 +157,7 @@ the code.`,
 					app.Restart = cluster.Restart{Kind: kind, Target: *target}
 				}
 			}
-			return a.client().do(c.Context(), http.MethodPut, "/applications/"+segment(app.Name), app, nil)
+			return a.changeApp(c.Context(), app.Name, app, func(path string) error { return a.client().do(c.Context(), http.MethodPut, path, app, nil) })
 		},
 	}
 	f := c.Flags()
@@ -181,7 +183,31 @@ func (a *app) appRemove() *cobra.Command {
 		Use:   "remove NAME",
 		Short: "Remove an application from Keyferry; the program itself is not changed",
 		Args:  cobra.ExactArgs(1),
-		RunE:  a.tell(http.MethodDelete, "/applications/%s", nil),
+		RunE: func(c *cobra.Command, args []string) error {
+			return a.changeApp(c.Context(), args[0], cluster.App{}, func(path string) error { return a.client().do(c.Context(), http.MethodDelete, path, nil, nil) })
+		},
+	}
+}
+
+// changeApp sends the change of an application, and says which codes it keeps although it no longer gets them.
+func (a *app) changeApp(ctx context.Context, name string, after cluster.App, send func(path string) error) error {
+	list, err := get[[]cluster.App](ctx, a.client(), "/applications")
+	if err != nil {
+		return err
+	}
+	if err := send("/applications/" + segment(name)); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(list, func(app cluster.App) bool { return app.Name == name }); i >= 0 {
+		a.note(whocan.KeepsCodes(list[i], after))
+	}
+	return nil
+}
+
+// note writes a text for people, if there is one.
+func (a *app) note(text string) {
+	if text != "" {
+		fmt.Fprintln(a.err, printable(text))
 	}
 }
 

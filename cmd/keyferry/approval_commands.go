@@ -39,7 +39,7 @@ func approvalsTable(list []approvals.View, row func(...any)) {
 
 // progressOf counts the approvals of a request. What one that has ended needed is not kept.
 func progressOf(v approvals.View) string {
-	if v.State != cluster.ApprovalWaiting {
+	if v.State != cluster.ApprovalWaiting || v.Stalled != "" {
 		return fmt.Sprintf("%d given", len(v.Votes))
 	}
 	p := v.Progress()
@@ -58,7 +58,12 @@ func gainOf(v approvals.View) string {
 
 // stateOf is the state of a request, in words.
 func stateOf(v approvals.View) string {
-	if v.Ready() {
+	switch {
+	case v.Outdated:
+		return "outdated: withdraw it, or repeat the action"
+	case v.Stalled != "":
+		return "not needed, or no longer possible: withdraw it, or try again"
+	case v.Ready():
 		return "approved: run the same command again now, on " + v.Node
 	}
 	return string(v.State)
@@ -81,7 +86,7 @@ func approvalTable(v approvals.View, row func(...any)) {
 				head = "Also affects"
 			}
 		}
-		row(head, fmt.Sprintf("%s (slot %s, fingerprint %s)", orDash(k.Label), k.Slot, k.Fingerprint))
+		row(head, fmt.Sprintf("%s (%s, fingerprint %s)", orDash(k.Label), k.Where(), k.Fingerprint))
 	}
 	if len(v.From) > 0 {
 		row("From slot", strings.Join(v.From, ", "))
@@ -92,6 +97,9 @@ func approvalTable(v approvals.View, row func(...any)) {
 	row("Hash", v.Hash)
 	row("Requester", fmt.Sprintf("%s on %s", v.Asker, v.Node))
 	row("State", stateOf(v))
+	if v.Stalled != "" {
+		row("", v.Stalled)
+	}
 	row("Result", orDash(v.Result))
 	for _, r := range v.Requires {
 		row("Requires", words.Requirement(r))

@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"runtime/debug"
+	"strings"
 
 	"github.com/keyferry/keyferry/hsm/worker"
 	"github.com/spf13/cobra"
@@ -88,7 +90,24 @@ per line.`,
 		a.demoCommand(),
 	)
 	root.AddCommand(workerCommand())
+	explainArgs(root)
 	return root
+}
+
+// explainArgs adds the usage of a command to errors that only count its arguments.
+func explainArgs(c *cobra.Command) {
+	if check := c.Args; check != nil {
+		c.Args = func(c *cobra.Command, args []string) error {
+			err := check(c, args)
+			if err != nil && strings.Contains(err.Error(), "arg(s)") {
+				return fmt.Errorf("%w. Usage: %s", err, strings.TrimSuffix(c.UseLine(), " [flags]"))
+			}
+			return err
+		}
+	}
+	for _, sub := range c.Commands() {
+		explainArgs(sub)
+	}
 }
 
 func group(root *cobra.Command, id string, commands ...*cobra.Command) {

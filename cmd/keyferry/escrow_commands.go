@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -136,10 +138,19 @@ says how many. Run the command once to ask for the approval, and again when it i
 		RunE: func(c *cobra.Command, args []string) error {
 			r.Key = args[0]
 			cl := a.client()
+			before, err := slotsByObject(c.Context(), cl)
+			if err != nil {
+				return err
+			}
 			job, err := post[acts.Job](c.Context(), cl, "/escrow/keys/recover", r)
 			if err != nil {
 				return err
 			}
+			after, err := slotsByObject(c.Context(), cl)
+			if err != nil {
+				return err
+			}
+			a.note(whocan.TakesOver(before[job.Object], after[job.Object]))
 			if _, err := a.wait(c.Context(), cl, job); err != nil {
 				return err
 			}
@@ -149,4 +160,14 @@ says how many. Run the command once to ask for the approval, and again when it i
 	}
 	c.Flags().StringVar(&r.Slot, "slot", "", "`slot` of this node (default: where the key was)")
 	return c
+}
+
+// slotsByObject returns the slots of the cluster, by the names that jobs have for them.
+func slotsByObject(ctx context.Context, cl *client) (map[string]cluster.Slot, error) {
+	list, err := get[struct{ Slots []cluster.Slot }](ctx, cl, "/slots")
+	slots := map[string]cluster.Slot{}
+	for _, s := range list.Slots {
+		slots["slot/"+s.Label] = s
+	}
+	return slots, err
 }

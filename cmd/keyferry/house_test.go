@@ -33,7 +33,7 @@ var house = map[string][]string{
 	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "node/acts", "node/codefiles", "node/store", "syncpkg"},
-	"node/approvals":           {"cluster", "internal/whocan", "node/acts", "node/coverage", "node/people"},
+	"node/approvals":           {"cluster", "internal/backedup", "internal/whocan", "node/acts", "node/coverage", "node/people"},
 	"node/audit":               {"cluster", "identity", "node/acts", "node/store", "syncpkg"},
 	"node/signing/signclient":  {},
 	"node/libraries":           {},

@@ -21,7 +21,12 @@ and accounts do not come with it. No token and no key is deleted.`,
 			list, err := confirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() ([]slots.Removed, error) {
 				return post[[]slots.Removed](c.Context(), a.client(), "/slots/"+segment(args[0])+"/forget", map[string]bool{"confirm": yes})
 			})
-			return a.show(list, err, func(row func(...any)) { removedRows("FORGOTTEN", list, row) })
+			return a.show(list, err, func(row func(...any)) {
+				removedRows("FORGOTTEN", list, row)
+				for _, text := range slots.Copies(list) {
+					row(text)
+				}
+			})
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "forget them without asking")
@@ -40,7 +45,11 @@ func removedRows(title string, list []slots.Removed, row func(...any)) {
 			if !t.Listed {
 				keys = "unknown"
 			}
-			row(r.Slot, t.Node, cmp.Or(t.Serial, "-"), keys, ago(t.Time), strings.Join(slots.TokenGuards(t.FormerToken), ", "))
+			guards := strings.Join(slots.TokenGuards(t.FormerToken), ", ")
+			if t.NowIn != "" {
+				guards = "now in slot " + t.NowIn
+			}
+			row(r.Slot, t.Node, cmp.Or(t.Serial, "-"), keys, ago(t.Time), guards)
 		}
 	}
 }

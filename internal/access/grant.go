@@ -65,6 +65,9 @@ type Grant struct {
 	Lacks     bool `json:"lacks_key,omitempty"`  // the token takes part, but does not have this key
 	Removed   bool `json:"removed,omitempty"`    // the token or slot was removed; the keys may still be on the token
 	ViaEscrow bool `json:"via_escrow,omitempty"` // the token has the master escrow key that opens this key
+
+	Lost  bool   `json:"lost,omitempty"`   // with Removed: the token was lost before the cluster was restored
+	NowIn string `json:"now_in,omitempty"` // with Removed: the label of the slot that has the token now
 }
 
 // HeldByPeople reports whether the grant says that people have the code of a token.

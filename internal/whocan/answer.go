@@ -23,6 +23,11 @@ type Answer struct {
 	Grants []access.Grant `json:"grants"` // what the sections are made of
 }
 
+// OnRemovedTokens reports whether the answer lists tokens that are in no slot.
+func (a Answer) OnRemovedTokens() bool {
+	return slices.ContainsFunc(a.Grants, func(g access.Grant) bool { return g.Removed && g.Node != "" && g.NowIn == "" && !g.ViaEscrow })
+}
+
 // A Moment is what a node knows when it is asked.
 type Moment struct {
 	State   *cluster.State
@@ -37,6 +42,7 @@ var (
 	machines = heading{3, "Nodes"}
 	lacking  = heading{5, "If the key is copied to the other tokens"}
 	removed  = heading{6, "Removed tokens"}
+	lost     = heading{6, "Tokens from before the restore"}
 	backups  = heading{7, "Backups"}
 	inEscrow = heading{8, "Escrow"}
 	limits   = heading{9, "Limits of the slot"}
@@ -49,15 +55,19 @@ func otherSlot(g access.Grant) heading {
 	return heading{4, "Through slot " + g.Slot}
 }
 
-// Slot answers for all keys of a current slot.
+// Slot answers for all keys of a slot, or of the removed slots with its label if there is no current one.
 func (m Moment) Slot(label string) Answer {
-	grants := append(m.State.SlotAccess(label, m.Now), m.escrowOf(label)...)
+	grants, intro := m.State.SlotAccess(label, m.Now), ""
+	if _, current := m.State.Slots[label]; !current {
+		grants, intro = m.State.RemovedAccess(label, m.Now), "This slot was removed, but its tokens may still have the keys. "
+	}
+	grants = append(grants, m.escrowOf(label)...)
 	notes := map[heading]string{inEscrow: "This applies only to the keys that are in escrow."}
 	if has(grants, access.Client) {
 		notes[programs] = "A signing client may be limited to some of the keys."
 	}
 	a := m.answer(label, wording{keys: "the keys"}, grants, notes)
-	a.Summary = "Anyone who can log in to a token can also take a copy of its extractable keys. A key may be in other slots, too: the answer for that key includes them."
+	a.Summary = intro + "Anyone who can log in to a token can also take a copy of its extractable keys. A key may be in other slots, too: the answer for that key includes them."
 	return a
 }
 
@@ -101,7 +111,11 @@ func (m Moment) Key(label, fp string) Answer {
 		notes[lacking] += " It could come only from an earlier copy, or through the HSM's own tools."
 		notes[backups] = "New backups do not contain the key. Earlier ones do if it was extractable then."
 	}
-	a := m.answer(label, wording{keys: "the key", secret: copies.secret || master}, grants, notes)
+	_, escrowed := m.State.Escrow.Keys[fp]
+	if escrowed {
+		notes[backups] = "Backups contain the copy in escrow, and also the master escrow key that opens it, if that is extractable."
+	}
+	a := m.answer(label, wording{keys: "the key", secret: copies.secret || master, stays: copies.stays() && !escrowed}, grants, notes)
 	a.Key, a.Summary = fp, copies.summary()
 	if master {
 		a.Summary += " This is a master escrow key: anyone who can use it on a token can also open the keys in escrow that are wrapped for it."
@@ -130,6 +144,11 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 			continue
 		}
 		switch {
+		case g.Removed && g.Way == access.Role:
+			if slices.ContainsFunc(shown, func(o access.Grant) bool { return o.Way == g.Way && o.Name == g.Name && !o.Removed }) {
+				continue
+			}
+			p.how = "Can bring " + w.keys + " back into a slot, with the approvals that this needs."
 		case g.Removed:
 		case g.Way == access.Code && m.State.Slots[g.Slot].Seats[g.Node].Adopted:
 			p.who, p.how = "The people who brought the token on %s", "May still have its SO PIN or an open session, although the node has replaced the code."
@@ -140,9 +159,11 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 		}
 		s.add(h, p, names...)
 	}
+	s.add(codes, phrase{who: "Programs and people who had a code earlier", how: "Keep it until it is replaced, even if the application or account was removed." + m.replaced(grants)})
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. By taking the node over, root can also act and approve as any account, " +
 		"unless approvals are signed with passkeys."})
 	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
+	notes[lost] = "They may still have their keys. Each is listed until a new token takes its place."
 	return Answer{Slot: label, Warning: notEnforced(m.State), Enforced: m.State.ComparesAccess(), Sections: s.written(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
 }
 
@@ -153,12 +174,16 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 		return heading{}, false
 	case g.Way == access.Node && g.Removed: // no node opens it any more, so only those count who have its code
 		return heading{}, false
+	case g.NowIn == label: // it is listed as a token of this slot
+		return heading{}, false
 	case g.Way.IsLimit():
 		return limits, g.Slot == label && !g.Removed
 	case g.Way == access.Escrow || g.ViaEscrow:
 		return inEscrow, true
 	case g.Way == access.RecoveryCode || g.Way == access.BackupKey || g.Way == access.Cards:
 		return backups, true
+	case g.Lost:
+		return lost, true
 	case g.Removed && g.Node != "":
 		return removed, true
 	case g.Slot != label:
@@ -188,6 +213,24 @@ func (m Moment) condition(g access.Grant) string {
 		return " The slot is closed there now."
 	}
 	return ""
+}
+
+// replaced returns a further sentence that says when the codes of the current tokens among some grants were last replaced.
+func (m Moment) replaced(grants []access.Grant) string {
+	tokens := slices.DeleteFunc(slices.Clone(grants), func(g access.Grant) bool { return g.Way != access.Node || g.Removed || g.Lacks })
+	if len(tokens) == 0 {
+		return ""
+	}
+	since := func(g access.Grant) time.Time { return m.State.Slots[g.Slot].Seats[g.Node].CodeSince }
+	oldest := slices.MinFunc(tokens, func(a, b access.Grant) int { return since(a).Compare(since(b)) })
+	code, when := "code of slot "+oldest.Slot+" on "+oldest.Node, since(oldest).UTC().Format("2006-01-02 15:04 UTC")
+	switch {
+	case since(oldest).IsZero():
+		return " Keyferry has never replaced the " + code + "."
+	case len(tokens) == 1:
+		return " The " + code + " was last set on " + when + "."
+	}
+	return " The " + code + " was last set on " + when + ", and the others since then."
 }
 
 // sharedOn says which tokens have the code that the custodians of a grant share.

@@ -30,7 +30,7 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 	}
 	var gains []gain
 	slots := map[gain][]string{}
-	for _, c := range distinct(changes, func(c access.Change) access.Grant { return c.Grant }) {
+	for _, c := range distinct(slices.Concat(changes, s.BarredChanges(a)), func(c access.Change) access.Grant { return c.Grant }) {
 		p, names := sayChange(c)
 		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From}
 		if c.Key != "" {
@@ -49,6 +49,7 @@ func Request(s *cluster.State, a cluster.Approval) Outlook {
 		}
 		sh.add(heading{title: title}, g.phrase, strings.Split(g.names, "\n")...)
 	}
+	forgetting(&sh, s, a)
 	o := Outlook{Warning: notEnforced(s), Sections: sh.written(nil), Changes: append([]access.Change{}, changes...)}
 	o.Summary = o.summary()
 	return o
@@ -87,6 +88,9 @@ func sayChange(c access.Change) (phrase, []string) {
 		c.Was = nil
 	}
 	p, names := w.say(c.Grant)
+	if c.Way == access.Use { // the others stay allowed
+		p.who, p.how = "Additional uses: %s", "Keyferry has refused these uses of "+w.keys+" so far."
+	}
 	if c.Was == nil || c.Was.Barred || c.Was.Removed && !c.Removed {
 		return p, names
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Absent returns the fingerprints of the keys that a slot with the label had, and that are in escrow or remembered of removed
-// tokens. name is the label of a key, or at least 8 characters of its fingerprint.
+// or lost tokens. name is the label of a key, or at least 8 characters of its fingerprint.
 func Absent(s *cluster.State, slot, name string) []string {
 	found := map[string]bool{}
 	match := func(fp, label string) {
@@ -17,11 +17,14 @@ func Absent(s *cluster.State, slot, name string) []string {
 			found[fp] = true
 		}
 	}
-	for _, had := range append(slices.Collect(maps.Values(s.Removed)), s.Slots[slot]) {
-		if had.Label == slot {
-			for fp, k := range had.Former.Keys {
-				match(fp, k.Label)
-			}
+	for _, had := range remembered(s, slot) {
+		for fp, k := range had.Former.Keys {
+			match(fp, k.Label)
+		}
+	}
+	if r := s.Backup.After; r != nil {
+		for fp, k := range r.Slots[slot].Keys {
+			match(fp, k.Label)
 		}
 	}
 	for fp, e := range s.Escrow.Keys {

@@ -14,6 +14,7 @@ import (
 type wording struct {
 	keys   string // "the key" or "the keys"
 	secret bool   // it is a secret key, which signs no certificates
+	stays  bool   // no token lets it out, so new backups lack it
 }
 
 // say returns the phrase for a grant, and the names that it adds to the line.
@@ -34,8 +35,15 @@ func (w wording) say(g access.Grant) (phrase, []string) {
 
 func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 	name, node := []string{g.Name}, []string{g.Node}
+	restore := "Can restore " + w.keys + " from a backup"
+	if w.stays {
+		restore = "Only if a backup was created while the key was extractable: can restore it from that backup"
+	}
 	switch g.Way {
 	case access.Role:
+		if g.Barred {
+			return phrase{who: "As crypto officer, once the slot admits them: %s", noun: "account", how: "Have the role for the slot. Only its list of accounts keeps them out."}, name
+		}
 		how := "Can work with " + w.keys + " through Keyferry."
 		if !w.secret {
 			how += " Signing a certificate needs " + approvals(g.Approvals) + "."
@@ -68,10 +76,10 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 	case access.RecoveryCode:
 		return phrase{who: "Anyone with the recovery code (check value %s)", how: "Can read the codes that nodes store from a backup, and " + use + " on those tokens."}, name
 	case access.BackupKey:
-		return phrase{who: "Anyone with the recovery code (check value %s)", how: "Can restore " + w.keys + " from a backup alone and on any HSM, and read the codes that nodes store."}, name
+		return phrase{who: "Anyone with the recovery code (check value %s)", how: restore + " alone and on any HSM. Can read the codes that nodes store from any backup."}, name
 	case access.Cards:
 		return phrase{who: fmt.Sprintf("Any %d of the smart cards of %%s", g.Together), noun: "holder",
-			how: "Can restore " + w.keys + " from a backup on any HSM, together with the recovery code."}, g.Members
+			how: restore + " on any HSM, together with the recovery code."}, g.Members
 	case access.Escrow:
 		return escrow(g)
 	}
@@ -99,6 +107,9 @@ func escrow(g access.Grant) (phrase, []string) {
 
 // removedToken describes a token that has left its slot. Keyferry no longer sees it, so this is what was true then.
 func removedToken(g access.Grant, use string) (phrase, []string) {
+	if g.NowIn != "" {
+		return phrase{who: "The token on %s", noun: "node", how: "Is now in slot " + g.NowIn + ", whose guards apply to it."}, []string{g.Node + " (" + g.Token + ")"}
+	}
 	p := phrase{noun: "token", how: "Can " + use + " if it is still on the token."}
 	if use == "use the keys" {
 		p.how = "Can use the keys that are still on the token."
@@ -110,6 +121,9 @@ func removedToken(g access.Grant, use string) (phrase, []string) {
 		p.who = "The former custodians of the code on %s"
 	default:
 		p.who, p.how = "Root on %s", p.how+" The node may still store the code."
+	}
+	if g.Lost {
+		return p, []string{g.Node + " (lost token)"}
 	}
 	if g.Token == "" {
 		return p, []string{g.Node + " (token initialized again since)"}
@@ -173,12 +187,12 @@ var includedIn = map[access.Way]access.Way{access.Node: access.Unattended, acces
 // distinct returns the items whose grants are not included in the sentence for another one.
 func distinct[T any](items []T, grant func(T) access.Grant) []T {
 	type holder struct {
-		way                     access.Way
-		name, slot, node, token string
-		removed, viaEscrow      bool
+		way                      access.Way
+		name, slot, node, token  string
+		removed, lost, viaEscrow bool
 	}
 	of := func(g access.Grant, way access.Way) holder {
-		return holder{way, g.Name, g.Slot, g.Node, g.Token, g.Removed, g.ViaEscrow}
+		return holder{way, g.Name, g.Slot, g.Node, g.Token, g.Removed, g.Lost, g.ViaEscrow}
 	}
 	there := map[holder]bool{}
 	for _, item := range items {

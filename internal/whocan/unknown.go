@@ -3,6 +3,7 @@ package whocan
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
@@ -20,6 +21,9 @@ func (m Moment) unknown(grants []access.Grant) []string {
 	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that Keyferry does not remember.", "Who administers the HSMs, and what their own tools allow.")
 	if has(grants, access.RecoveryCode) {
 		list = append(list, "Who has seen the recovery code. Earlier recovery codes and smart cards still open the backups of their time.")
+	}
+	if r := m.State.Backup.After; r != nil {
+		list = append(list, "Who has the tokens from before the restore on "+r.Time.UTC().Format(time.DateOnly)+". They may still have their keys, even where new tokens have replaced them.")
 	}
 	stale := map[string]bool{}
 	for _, g := range grants {

@@ -105,7 +105,7 @@ func TestKey(t *testing.T) {
 		{name: "plain", change: func(*cluster.State) {}, want: []string{
 			"People | As crypto officer: carl | Can work with the key through Keyferry. Signing a certificate needs no approval.", "People | As security officer: sofie",
 			"Nodes | Root on node1, node2 and node3 | Can use the key at any time", "Root on any node of the cluster", "is extractable on node1, node2 and node3", "before an import",
-			"!whenever the slot is open", "!Until all nodes", "!Backups |", "!Who was told"}},
+			"Keyferry has never replaced the code of slot ca on node1.", "!whenever the slot is open", "!Until all nodes", "!Backups |", "!Who was told"}},
 		{name: "accounts", change: func(s *cluster.State) {
 			addAccount(s, "barred", cluster.CryptoOfficer)
 			addAccount(s, "elsewhere", cluster.CryptoOfficer, "test")
@@ -146,7 +146,7 @@ func TestKey(t *testing.T) {
 			delete(s.Keys["ca"]["node3"].Keys, root)
 			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
 		}, want: []string{"is not extractable", "Nodes | Root on node1 and node2 |", "If the key is copied to the other tokens | Root on node3", "only from an earlier copy",
-			"from a backup alone", "New backups do not contain the key", "Earlier recovery codes"}},
+			"Only if a backup was created while the key was extractable", "!Can restore the key", "New backups do not contain the key", "Earlier recovery codes"}},
 		{name: "cards", change: func(s *cluster.State) {
 			s.Backup.Code.Public = []byte{1}
 			s.Backup.Cards = cluster.BackupCards{Need: 2, Known: []cluster.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
@@ -164,6 +164,25 @@ func TestKey(t *testing.T) {
 			addEscrow(s)
 			s.Policies["escrow.recover"] = cluster.Policy{Needs: 1, Role: cluster.SecurityOfficer}
 		}, want: []string{"Escrow | An officer, approved by 1 of sofie |", `master escrow key "master"`}},
+		{name: "earlier codes", change: func(s *cluster.State) {
+			for i, node := range []string{"node3", "node2", "node1"} {
+				edit(s.Slots["ca"].Seats, node, func(seat *cluster.Seat) { seat.CodeSince = now.AddDate(0, i-3, 0) })
+			}
+		}, want: []string{"had a code earlier | Keep it until it is replaced", "The code of slot ca on node3 was last set on 2029-10-01 00:00 UTC, and the others since then."}},
+		{name: "forgotten", change: func(s *cluster.State) {
+			addEscrow(s)
+			delete(s.Slots, "ca")
+			delete(s.Keys, "ca")
+			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
+		}, want: []string{"People | As security officer: sofie", "As crypto officer: carl | Can bring the key back", "Backups | Anyone with the recovery code", "also the master escrow key"}},
+		{name: "restored", change: func(s *cluster.State) {
+			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: cluster.Manual}} })
+			s.Backup.After = &cluster.Restored{Time: now, Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{root: {}}}}}
+		}, want: []string{"Tokens from before the restore | Anyone who knows the code on node7 (lost token)", "before the restore on 2030-01-01"}},
+		{name: "created after a restore", change: func(s *cluster.State) {
+			edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Vacant = []cluster.Vacancy{{Node: "node7", Mode: cluster.Manual}} })
+			s.Backup.After = &cluster.Restored{Time: now, Slots: map[string]cluster.LostSlot{"ca": {Keys: map[string]cluster.LostKey{"other": {}}}}}
+		}, want: []string{"!node7"}},
 		{name: "older node", change: func(s *cluster.State) { edit(s.Nodes, "node2", func(n *cluster.Node) { n.Protocol = 3 }) }, want: []string{"Until all nodes are upgraded"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -197,7 +216,7 @@ func TestPlannedSize(t *testing.T) {
 	}
 	a, small := Moment{State: s, Now: now}.Key("ca", root), Moment{State: world(2), Now: now}.Key("ca", root)
 	says(t, a.text(), "As crypto officer: 200 accounts", "Root on 100 nodes")
-	if strings.Count(a.text(), "\n") != strings.Count(small.text(), "\n") || len(a.Sections[0].Lines[0].Names) != 200 || len(a.Sections[1].Lines[0].Names) != 100 {
+	if strings.Count(a.text(), "\n") != strings.Count(small.text(), "\n") || len(a.Sections[0].Lines[0].Names) != 200 || len(a.Sections[2].Lines[0].Names) != 100 {
 		t.Errorf("%+v", a.Sections)
 	}
 }
@@ -247,11 +266,7 @@ func TestRequest(t *testing.T) {
 			addAccount(s, "vera", cluster.CryptoOfficer, "vault")
 			s.Apps = map[string]cluster.App{"ejbca": {Name: "ejbca", Slots: []string{"ca"}, Delivery: file}}
 			s.Policies["certificate.issue"] = cluster.Policy{Act: "certificate.issue", Needs: 1, Role: cluster.SecurityOfficer}
-			data, err := json.Marshal(c.cmd)
-			if err != nil {
-				t.Fatal(err)
-			}
-			a := cluster.Approval{Kind: c.cmd.Kind(), Act: c.cmd.Kind(), Slot: "ca", Data: data, Node: "node1", Asker: cluster.Actor{Kind: cluster.ByAccount, Name: "sofie"}, Created: now}
+			a := request(t, "ca", c.cmd)
 			o := Request(s, a)
 			says(t, text(o.Sections, o.Summary), c.want...)
 
@@ -259,5 +274,69 @@ func TestRequest(t *testing.T) {
 			o = Request(s, a)
 			says(t, o.Summary+o.Warning, "Until all nodes are upgraded", "!Nobody")
 		})
+	}
+}
+
+func request(t *testing.T, slot string, cmd cluster.Command) cluster.Approval {
+	t.Helper()
+	data, err := json.Marshal(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return cluster.Approval{Kind: cmd.Kind(), Act: cmd.Kind(), Slot: slot, Data: data, Node: "node1", Asker: cluster.Actor{Kind: cluster.ByAccount, Name: "sofie"}, Created: now}
+}
+
+func TestRemovedSlot(t *testing.T) {
+	s := world(1)
+	s.Removed = map[string]cluster.Slot{"old@1": {Label: "old", Partition: cluster.Partition{Version: 1, Uses: []string{cluster.UseNewCA}, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}},
+		Former: cluster.Former{Keys: map[string]cluster.FormerKey{root: {Label: "root", Use: cluster.UseCA}},
+			Tokens: []cluster.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: cluster.Manual}, {Node: "node9", Serial: "09", Mode: cluster.Manual, Level: 3}}}}}
+	m := Moment{State: s, Now: now}
+	says(t, m.Slot("old").text(), "This slot was removed", "The token on node1 (ca-node1) | Is now in slot ca", "knows the code on node9 (token 09) |")
+	says(t, m.Key("old", root).text(), "Is now in slot ca")
+	says(t, m.Key("ca", root).text(), "node9 (token 09)", "!ca-node1")
+
+	o := Request(s, request(t, "", &cluster.ForgetSlot{Slot: "old"}))
+	says(t, text(o.Sections, o.Summary), "Uses: new CA keys. Accounts: carl.", "node9 | It was in manual mode, with security level 3.", "the purpose of root | The purpose was CA.", "!Nobody is added")
+}
+
+// A recovery into a slot with other limits lists what they add, and the role holders whom only the list of accounts keeps out.
+func TestRecoveryUnderOtherLimits(t *testing.T) {
+	s := world(2)
+	addEscrow(s)
+	addAccount(s, "vera", cluster.CryptoOfficer, "vault")
+	limit := func(label string, uses ...string) {
+		edit(s.Slots, label, func(slot *cluster.Slot) {
+			slot.Partition = cluster.Partition{Version: 1, Uses: uses, Accounts: cluster.SelectedAccounts, Selected: []string{"carl"}}
+		})
+	}
+	limit("ca", cluster.UseNewCA)
+	a := request(t, "vault", &cluster.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: cluster.ListOf(cluster.ActKey{Fingerprint: root})})
+	says(t, TakesOver(s.Slots["vault"], s.Inherited(a)), "!takes over") // it has a key of its own
+	keys := s.Keys["vault"]
+	delete(s.Keys, "vault")
+	says(t, TakesOver(s.Slots["vault"], s.Inherited(a)), "Slot vault takes over", "Accounts: carl. Other crypto officers can no longer")
+
+	s.Keys["vault"] = keys
+	limit("vault", cluster.UseNewCA, cluster.UseNewOther)
+	says(t, text(Request(s, a).Sections), "once the slot admits them: vera |", "Additional uses: other new keys |", "!refuses other uses")
+}
+
+func TestKeepsCodes(t *testing.T) {
+	app := cluster.App{Name: "ejbca", Slots: []string{"ca", "tls"}, Nodes: []string{"node1", "node2"}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile, Manual: true}}
+	for _, c := range []struct {
+		change func(*cluster.App)
+		want   string
+	}{
+		{func(a *cluster.App) { *a = cluster.App{} }, "for slots ca and tls,"},
+		{func(a *cluster.App) { a.Slots = []string{"tls"} }, "keyferry slots rotate ca"},
+		{func(a *cluster.App) { a.Nodes = []string{"node1"} }, "for slots ca and tls,"},
+		{func(a *cluster.App) { a.Delivery.Kind = cluster.DeliverNone }, "for slots ca and tls,"},
+		{func(a *cluster.App) { a.Delivery.Manual = false }, "for slots ca and tls,"},
+		{func(a *cluster.App) { a.Nodes, a.Slots = nil, []string{"ca", "tls", "more"} }, "!keeps"},
+	} {
+		after := app
+		c.change(&after)
+		says(t, KeepsCodes(app, after), c.want)
 	}
 }

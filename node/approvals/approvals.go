@@ -54,15 +54,19 @@ type View struct {
 	Requires []cluster.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
 	Access   *whocan.Outlook       `json:"access,omitempty"`   // who would gain access; only while it waits
 
+	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
+	Stalled  string `json:"stalled,omitempty"`  // why it waits in vain, and what its requester can do
+
 	Repeats   bool `json:"repeats"`    // the asker does it again once it is approved
 	Mine      bool `json:"mine"`       // asked for by who looks
 	Voted     bool `json:"voted"`      // approved by who looks
 	MayDecide bool `json:"may_decide"` // who looks can approve or reject it now
+	MayReject bool `json:"may_reject"` // who looks can reject it, even if it is outdated
 }
 
 // Ready tells whether an act on an HSM waits only for its asker to do it again.
 func (v View) Ready() bool {
-	return v.State == cluster.ApprovalWaiting && v.Repeats && v.Needs > 0 && v.Has >= v.Needs
+	return v.State == cluster.ApprovalWaiting && v.Repeats && !v.Outdated && v.Needs > 0 && v.Has >= v.Needs
 }
 
 // IsVoid reports whether the approval of an account does not count any more.
@@ -91,6 +95,9 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 		v.Detail = cmp.Or(act.Whole, v.Detail)
 	}
 	v.Notes = append(askedNotes(s, approval), beyondAccess(approval)...)
+	if v.State == cluster.ApprovalWaiting {
+		v.Notes = append(v.Notes, consequences(s, approval)...)
+	}
 	if len(v.Keys) == 0 {
 		v.Reaches = reachedKeys(s, approval)
 	}
@@ -104,6 +111,10 @@ func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node s
 	v.Keys, v.From = askedKeys(s, a), a.From.Items()
 	if v.State == cluster.ApprovalWaiting {
 		v.Requires, v.Access = s.Requirements(a), new(whocan.Request(s, a))
+		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
+		if v.Needs == 0 && len(v.Access.Sections) == 0 { // "nobody" would also be the answer for what is no longer possible
+			v.Access = nil
+		}
 	}
 	return v
 }
@@ -125,7 +136,10 @@ func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 	}
 	v.Voted = actor.Kind == cluster.ByAccount && !v.IsVoid(actor.Name) && slices.ContainsFunc(a.Votes, func(vote cluster.Vote) bool { return vote.Account == actor.Name })
 	v.Has, v.Needs = s.Votes(a)
-	v.MayDecide = v.State == cluster.ApprovalWaiting && s.MayDecide(a, actor) == nil
+	if v.State == cluster.ApprovalWaiting {
+		v.Outdated, v.MayReject = v.Needs > 0 && s.Outdated(a), s.MayDecide(a, actor) == nil
+		v.MayDecide, v.Stalled = v.MayReject && !v.Outdated, v.stalled()
+	}
 	return v
 }
 

@@ -20,6 +20,15 @@ type Key struct {
 	Label       string `json:"label"`
 	Type        string `json:"type,omitempty"`
 	Fingerprint string `json:"fingerprint"`
+	Arrives     bool   `json:"arrives,omitempty"` // the action is to put it into Slot
+}
+
+// Where says in which slot the key is, or is to be.
+func (k Key) Where() string {
+	if k.Arrives {
+		return "to be put into slot " + k.Slot
+	}
+	return "slot " + k.Slot
 }
 
 // askedKeys are the keys that a request names, which its hash covers. Where the request has no labels, they are those by
@@ -29,7 +38,7 @@ func askedKeys(s *cluster.State, a cluster.Approval) []Key {
 	names := func(slot string, prints ...string) {
 		known := coverage.KeyNames(s.Keys[slot])
 		for _, fp := range prints {
-			list = append(list, Key{slot, known[fp].Label, known[fp].Type, fp})
+			list = append(list, Key{slot, known[fp].Label, known[fp].Type, fp, false})
 		}
 	}
 	switch c := a.Asks().(type) {
@@ -40,7 +49,7 @@ func askedKeys(s *cluster.State, a cluster.Approval) []Key {
 		}
 		known := coverage.KeyNames(s.Keys[c.Slot])
 		for _, k := range keys {
-			list = append(list, Key{c.Slot, k.Label, known[k.Fingerprint].Type, k.Fingerprint})
+			list = append(list, Key{c.Slot, k.Label, known[k.Fingerprint].Type, k.Fingerprint, c.Act == "escrow.recover" || c.Act == "backup.restore"})
 		}
 	case *cluster.ReleaseKeys:
 		names(c.Slot, c.Keys...)
@@ -67,14 +76,14 @@ func reachedKeys(s *cluster.State, a cluster.Approval) []Key {
 	case *cluster.RemoveNode:
 		var list []Key
 		for _, k := range s.HeldOnlyBy([]string{c.Node})[c.Node] {
-			list = append(list, Key{k.Slot, k.Key.Label, k.Key.Type, k.Key.Fingerprint})
+			list = append(list, Key{k.Slot, k.Key.Label, k.Key.Type, k.Key.Fingerprint, false})
 		}
 		return list
 	}
 	var list []Key
 	for _, slot := range slots {
 		for _, k := range coverage.KeyNames(s.Keys[slot]) {
-			list = append(list, Key{slot, k.Label, k.Type, k.Fingerprint})
+			list = append(list, Key{slot, k.Label, k.Type, k.Fingerprint, false})
 		}
 	}
 	slices.SortFunc(list, func(a, b Key) int {

@@ -1,6 +1,13 @@
 package approvals
 
-import "github.com/keyferry/keyferry/cluster"
+import (
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/whocan"
+)
 
 // A Progress counts the approvals of a request.
 type Progress struct{ Has, Needs int }
@@ -21,6 +28,40 @@ func (v View) Progress() (all Progress) {
 		all.Has, all.Needs = all.Has+c.needs-c.missing, all.Needs+c.needs
 	}
 	return all
+}
+
+// stalled says why nobody can approve a request that waits; empty if somebody can.
+func (v View) stalled() string {
+	switch {
+	case v.Outdated:
+		return "The action would now give other access than when it was requested, so this request cannot be approved or used. " +
+			"The requester can withdraw it, or repeat the action, which replaces it with a new request."
+	case v.Needs == 0:
+		return "The action needs no approval now, or is no longer possible. The requester can withdraw this request, or try the action again."
+	}
+	return ""
+}
+
+// consequences says what else would change or stay if a request were carried out now.
+func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
+	switch c := a.Asks().(type) {
+	case *cluster.PutApp:
+		notes = append(notes, whocan.KeepsCodes(s.Apps[c.App.Name], c.App))
+	case *cluster.RemoveApp:
+		notes = append(notes, whocan.KeepsCodes(s.Apps[c.Name], cluster.App{}))
+	case *cluster.BeginAct:
+		if slot, there := s.Slots[a.Slot]; there { // a new slot loses nobody
+			notes = append(notes, whocan.TakesOver(slot, s.Inherited(a)))
+		}
+	case *cluster.ForgetSlot:
+		for _, slot := range append(slices.Collect(maps.Values(s.Removed)), s.Slots[c.Slot]) {
+			if slot.Label == c.Slot && !slot.Former.IsZero() {
+				notes = append(notes, backedup.Remaining(s, slot)...)
+			}
+		}
+		slices.Sort(notes)
+	}
+	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
 }
 
 // beyondAccess says what a request lets somebody do that the list of who can use a key does not show.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // An existing token may have keys of other slots, whose guards come along. The act that takes the token has to name these origins,
@@ -18,22 +19,44 @@ var errOrigins = acts.Refuse("the token has keys of other slots, so the action h
 // take runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
 func (s *Slots) take(ctx context.Context, create *cluster.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
 	var prints []string
-	if s.requested(rec) { // the act must be the one that was approved, and must not use up the approval for a missing confirmation
+	requested := s.requested(rec)
+	if requested { // the act must be the one that was approved, and must not use up the approval for a missing confirmation
 		var seen bool
 		prints, seen = s.seenOn(rec)
 		if err := s.checkTravel(rec, n, prints, seen); err != nil {
 			return err
 		}
 	}
-	for range 2 {
+	for attempt := range 2 {
 		rec.From = origins(s.h.State(), rec, prints)
 		create.From = cluster.ListOf(rec.From...)
 		if err = s.h.Acts.DoAs(ctx, rec.By, create, func() error { return f(rec) }); !errors.Is(err, errOrigins) {
+			if attempt > 0 {
+				return s.begunAgain(err, requested)
+			}
 			break
 		}
 		prints, _ = s.seenOn(rec)
 	}
 	return err
+}
+
+// begunAgain adds to a request for approval that the login has shown why it is needed. second says that there was one before.
+func (s *Slots) begunAgain(err error, second bool) error {
+	e, ok := errors.AsType[*cluster.Error](err)
+	if !ok || e.Code != cluster.NeedsApproval {
+		return err
+	}
+	why := "the login showed that the token has keys of other slots"
+	if from := s.h.State().Approvals[e.Approval].From.Items(); len(from) > 0 {
+		why += " (" + coverage.ListOf(from) + ")"
+	}
+	if second {
+		why += ". The earlier request did not name them, so there is a second one"
+	}
+	told := *e
+	told.Message = why + ": " + e.Message
+	return &told
 }
 
 // requested reports whether the creator of a seat has asked others to approve it.

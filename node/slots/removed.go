@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -23,12 +24,14 @@ type Removed struct {
 	Partition cluster.Partition  `json:"partition"`
 	Sync      cluster.SyncPolicy `json:"sync"`
 	Tokens    []RemovedToken     `json:"tokens"`
+	Copies    []string           `json:"copies,omitempty"` // of its keys, which stay when it is forgotten; only in the list for one label
 }
 
 // A RemovedToken is a token that has left its slot.
 type RemovedToken struct {
 	cluster.FormerToken
-	KeepsCode bool `json:"keeps_code,omitempty"` // only this node knows its code
+	KeepsCode bool   `json:"keeps_code,omitempty"` // only this node knows its code
+	NowIn     string `json:"now_in,omitempty"`     // the slot that has it now
 }
 
 // remembering returns the slots that remember tokens or keys, by label and age.
@@ -70,7 +73,10 @@ func (s *Slots) Removed(label string) []Removed {
 		}
 		for _, t := range slot.Former.Tokens {
 			by, kept := s.leftBy(t.Module, t.Serial)
-			r.Tokens = append(r.Tokens, RemovedToken{t, kept && by == slot.Label && t.Node == s.h.Name()})
+			r.Tokens = append(r.Tokens, RemovedToken{t, kept && by == slot.Label && t.Node == s.h.Name(), state.NowIn(slot, t)})
+		}
+		if label != "" {
+			r.Copies = backedup.Remaining(state, slot)
 		}
 		list = append(list, r)
 	}
@@ -80,8 +86,9 @@ func (s *Slots) Removed(label string) []Removed {
 // Forget drops what is remembered under a label, and returns it. confirmed says that its author knows what follows.
 func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
+	text := fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. If such a token or one of its keys comes back, its earlier security level, uses and accounts do not come with it.", label)
 	var u acts.Unconfirmed
-	u.Unless(confirmed || len(list) == 0, "confirm", fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. If such a token or one of its keys comes back, its earlier security level, uses and accounts do not come with it", label))
+	u.Unless(confirmed || len(list) == 0, "confirm", strings.TrimSuffix(strings.Join(append([]string{text}, Copies(list)...), " "), "."))
 	if err := u.Refusal(); err != nil {
 		return nil, err
 	}
@@ -89,6 +96,18 @@ func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, c
 		return nil, err
 	}
 	return list, nil
+}
+
+// Copies says which copies of keys stay when these slots are forgotten, each sentence once.
+func Copies(list []Removed) (sentences []string) {
+	for _, r := range list {
+		for _, text := range r.Copies {
+			if !slices.Contains(sentences, text) {
+				sentences = append(sentences, text)
+			}
+		}
+	}
+	return sentences
 }
 
 // TokenGuards names the mode of a token, and its security level if somebody has set that.
@@ -135,7 +154,29 @@ func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
 		n.Serial = kept.Serial
 	}
 	n.Module = mod.Name()
-	return returnOf(s.h.State(), s.h.Name(), n, back)
+	r := returnOf(s.h.State(), s.h.Name(), n, back)
+	if why := s.unopenable(n); why != "" {
+		r.Note = "The " + why + "."
+	}
+	return r
+}
+
+// unopenable says why nobody has the code of a token, and what to do, after "the"; empty if somebody may have it.
+func (s *Slots) unopenable(n NewSlot) string {
+	return unopenable(s.h.State(), s.h.Name(), n, s.deletion(seatRecord{Module: n.Module, Serial: n.Serial}))
+}
+
+func unopenable(s *cluster.State, me string, n NewSlot, deletion string) string {
+	slot, token, _ := lastSlotOf(s, me, n)
+	if token.Mode != cluster.Shared || s.NowIn(slot, token) != "" || len(withToken(s.Slots[slot.Label], n.Serial)) > 0 {
+		return ""
+	}
+	how := "the HSM's own tool"
+	if deletion != "" {
+		how += " (" + deletion + ")"
+	}
+	return fmt.Sprintf("token %s was removed from slot %s in shared mode, so nobody has its code, unless a new one was set with its SO PIN. "+
+		"Delete the token with %s and create the slot again, or choose another label", n.Serial, slot.Label, how)
 }
 
 // returnOf is Return for a token that is known by module and serial number. back says that only the node knows its code.

@@ -313,7 +313,10 @@ func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n 
 	}
 	for _, t := range info.Tokens {
 		if t.Initialized && t.Label == n.Label && n.Serial == "" {
-			return acts.Refuse("module %s already has a token %q (serial %s): use that one, or choose another label", mod.Name(), t.Label, t.Serial)
+			if why := s.unopenable(NewSlot{Label: n.Label, Module: mod.Name(), Serial: t.Serial}); why != "" {
+				return acts.Refuse("module %s already has a token %q. The %s", mod.Name(), t.Label, why)
+			}
+			return acts.Refuse("module %s already has a token %q (serial %s): use that one, or choose another label. If nobody has its code, delete it with the HSM's own tool", mod.Name(), t.Label, t.Serial)
 		}
 	}
 	if n.Serial != "" {
@@ -328,6 +331,9 @@ func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n 
 		if len(n.Code) == 0 {
 			if label, kept := s.leftBy(mod.Name(), t.Serial); kept {
 				return acts.Refuse("only node %s knows the code of token %s, from the removed slot %q: create the slot with that label", s.h.Name(), t.Serial, label)
+			}
+			if why := s.unopenable(NewSlot{Label: n.Label, Module: mod.Name(), Serial: t.Serial}); why != "" {
+				return acts.Refuse("the %s", why)
 			}
 			return acts.Refuse("the token %q already exists: enter its code to use it", n.Label)
 		}

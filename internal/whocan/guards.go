@@ -1,0 +1,94 @@
+package whocan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// What an action does to the guards of keys that a comparison of grants does not show.
+
+// forgetting adds what a request to forget a slot gives up. Nobody gains access at once, but later returns are compared with nothing.
+func forgetting(sh *sheet, s *cluster.State, a cluster.Approval) {
+	c, forgets := a.Asks().(*cluster.ForgetSlot)
+	if !forgets {
+		return
+	}
+	h := heading{title: "Keys that come back from slot " + c.Slot}
+	sh.add(h, phrase{who: "Any crypto officer who brings them back", how: "Can put the removed tokens or their keys into a slot without the following guards, and needs no approval for dropping them."})
+	for _, slot := range remembered(s, c.Slot) {
+		if slot.Partition.Version > 0 && slot.ID() != s.Slots[c.Slot].ID() {
+			sh.add(h, phrase{who: "Given up: the uses and accounts of the removed slot", how: partition(slot.Partition)})
+		}
+		for _, t := range slot.Former.Tokens {
+			how := "It was in " + t.Mode + " mode"
+			if t.Kept {
+				how = "It was in kept mode"
+			}
+			if t.Level > cluster.LevelSoftware {
+				how += fmt.Sprintf(", with security level %d", t.Level)
+			}
+			sh.add(h, phrase{who: "Given up: the guards of the token on %s", noun: "node", how: how + "."}, t.Node)
+		}
+		for _, fp := range slices.Sorted(maps.Keys(slot.Former.Keys)) {
+			if k := slot.Former.Keys[fp]; k.Use != "" {
+				sh.add(h, phrase{who: "Given up: the purpose of %s", noun: "key", how: "The purpose was " + purposeWords[k.Use] + "."}, cmp.Or(k.Label, fmt.Sprintf("%.16s", fp)))
+			}
+		}
+	}
+}
+
+// remembered returns the removed slots with a label, and then the current one, which may be empty.
+func remembered(s *cluster.State, label string) (list []cluster.Slot) {
+	for _, id := range slices.Sorted(maps.Keys(s.Removed)) {
+		if s.Removed[id].Label == label {
+			list = append(list, s.Removed[id])
+		}
+	}
+	return append(list, s.Slots[label])
+}
+
+// partition names the uses and accounts of a slot.
+func partition(p cluster.Partition) string {
+	var uses []string
+	for _, use := range p.Uses {
+		uses = append(uses, cmp.Or(useWords[use], use))
+	}
+	accounts := "all"
+	if p.Accounts == cluster.SelectedAccounts || p.Accounts == cluster.NoAccounts {
+		accounts = cmp.Or(and(p.Selected), "none")
+	}
+	return "Uses: " + cmp.Or(and(uses), "none") + ". Accounts: " + accounts + "."
+}
+
+// TakesOver says that a slot gets the uses and accounts of the slot that keys come from; empty if it does not.
+func TakesOver(before, after cluster.Slot) string {
+	if before.Partition.Version > 0 || after.Partition.Version == 0 {
+		return ""
+	}
+	text := "Slot " + after.Label + " takes over the uses and accounts of the slot that the keys come from. " + partition(after.Partition)
+	if a := after.Partition.Accounts; a == cluster.SelectedAccounts || a == cluster.NoAccounts {
+		text += " Other crypto officers can no longer work in it, unless a security officer changes that."
+	}
+	return text
+}
+
+// KeepsCodes says which codes an application still knows after a change has taken them from it; empty if it loses none. after is
+// empty for an application that is removed.
+func KeepsCodes(before, after cluster.App) string {
+	fewerNodes := len(after.Nodes) > 0 && (len(before.Nodes) == 0 || slices.ContainsFunc(before.Nodes, func(node string) bool { return !after.On(node) }))
+	fewerCodes := before.Delivery.Delivers() && (!after.Delivery.Delivers() || before.Delivery.Manual && !after.Delivery.Manual)
+	slots := slices.DeleteFunc(slices.Clone(before.Slots), func(label string) bool { return !fewerNodes && !fewerCodes && slices.Contains(after.Slots, label) })
+	if len(slots) == 0 {
+		return ""
+	}
+	which, label := "slots "+and(slots), "SLOT"
+	if len(slots) == 1 {
+		which, label = "slot "+slots[0], slots[0]
+	}
+	return fmt.Sprintf("Application %s keeps any code that it got for %s, and can use the keys until the code is replaced. "+
+		"Do that on each node where it ran: replace a generated code (keyferry slots rotate %s), or change a code that people have.", before.Name, which, label)
+}
