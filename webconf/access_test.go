@@ -129,14 +129,14 @@ func TestWhatStaysBehind(t *testing.T) {
 	if approvalOf(err) == "" {
 		t.Fatalf("got %v, want a request", err)
 	}
-	request := "/approvals/" + approvalOf(err)
+	first := "/approvals/" + approvalOf(err)
 	_, err = a.Slots.Remove(t.Context(), root, "gone", true)
 	must(err)
-	carl.get(request).wants(t, http.StatusOK, "needs no approval now, or is no longer possible", "Withdraw request")
+	carl.get(first).wants(t, http.StatusOK, "needs no approval now, or is no longer possible", "Withdraw request")
 
 	// A request is approved, and then somebody else would gain access by it.
 	must(a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, cluster.SecurityOfficer, nil))
-	request = carl.post(page+"/recover", "slot", "spare").location()
+	request := carl.post(page+"/recover", "slot", "spare").location()
 	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the uses and accounts", "to be put into slot spare")
 	alice.approves(request)
 	apply(&cluster.PutApp{App: cluster.App{Name: "reader", Slots: []string{"spare"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartNone}, Delivery: cluster.Delivery{Kind: cluster.DeliverFile}}})
@@ -162,6 +162,9 @@ func TestWhatStaysBehind(t *testing.T) {
 	if r := alice.get("/slots"); !strings.Contains(r.body, `now in slot <a href="/slots/moved">`) || strings.Contains(r.text(), "Take back the token of slot CA") {
 		t.Errorf("a token that is in another slot: %s", r.text())
 	}
+	eventually(t, "a request names the slots that have got its key since", func() bool {
+		return strings.Contains(carl.get(first).body, "slots <b>CA, moved and spare</b>")
+	})
 
 	must(a.Approvals.SetPolicy(t.Context(), root, "slot.partition", 1, cluster.SecurityOfficer, nil))
 	request = alice.post("/slots/CA/forget", "name", "CA").location()

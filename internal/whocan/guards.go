@@ -18,7 +18,7 @@ func forgetting(sh *sheet, s *cluster.State, a cluster.Approval) {
 		return
 	}
 	h := heading{title: "Keys that come back from slot " + c.Slot}
-	sh.add(h, phrase{who: "Any crypto officer who brings them back", how: "Can put the removed tokens or their keys into a slot without the following guards, and needs no approval for dropping them."})
+	sh.add(h, phrase{who: "Any crypto officer who brings them back", how: "Can put the removed tokens or their keys into a slot without the following guards."})
 	for _, slot := range remembered(s, c.Slot) {
 		if slot.Partition.Version > 0 && slot.ID() != s.Slots[c.Slot].ID() {
 			sh.add(h, phrase{who: "Given up: the uses and accounts of the removed slot", how: partition(slot.Partition)})
