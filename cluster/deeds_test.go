@@ -44,7 +44,7 @@ func (d deed) command(s *State) (cmd Command, by Actor, at string) {
 	case d.noun == "account" && d.undo:
 		return &RemoveAccount{Name: name}, anna, ""
 	case d.noun == "account":
-		return &PutAccount{Name: name, Hash: testHash, Roles: paymentsOnly, New: true}, anna, ""
+		return &PutAccount{Name: name, Hash: testHash, Roles: []RoleGrant{{Role: Auditor}}, New: true}, anna, ""
 	case d.noun == "seat" && d.undo:
 		return &RemoveSeat{Slot: name, Node: d.home()}, anna, ""
 	case d.noun == "seat":
