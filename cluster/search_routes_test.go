@@ -34,7 +34,7 @@ var knownRoutes = []knownRoute{
 	{"memory of a removed slot", "generated,none,crypto", onLowerLevel, "take back", []replacement{
 		{"former.go", "s.Removed = with(s.Removed, slot.ID(), slot)", ""}}},
 	{"mode on take-back", "generated,none,crypto", knowsCode, "take back", []replacement{
-		{"intended.go", "slot, seat, err := put.place(s, m)", "if c.Reclaims { put.Seat.Mode = Generated }; slot, seat, err := put.place(s, m)"}}},
+		{"intended.go", "return put.place(s, m)", "if c.Reclaims { put.Seat.Mode = Generated }; return put.place(s, m)"}}},
 	{"level", "generated,seat.level,admin", onLowerLevel, "take back", []replacement{
 		{"former.go", "Level: seat.Level, Waited:", "Waited:"}}},
 	{"uses", "generated,slot.partition,admin", outsideUses, "take back", []replacement{forgetsGuards}},
