@@ -93,6 +93,7 @@ type Act struct {
 
 	From     List[string] `json:"from,omitzero" since:"4"`      // IDs of the slots whose token or keys it brings
 	Reclaims bool         `json:"reclaims,omitempty" since:"4"` // see BeginAct
+	Token    string       `json:"token,omitempty" since:"4"`    // likewise
 
 	Master  string `json:"master,omitempty" since:"4"`  // fingerprint of the master escrow key for which it may still list a copy
 	Escrows string `json:"escrows,omitempty" since:"4"` // fingerprint of that key; empty: the one that it creates
@@ -237,7 +238,7 @@ func (c *BeginAct) apply(s *State, m Meta) error {
 
 // running is the record of an act that was authorized.
 func (c *BeginAct) running(s *State, m Meta) Act {
-	act := Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: ListOf(c.origins(s)...), Reclaims: c.Reclaims}
+	act := Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: ListOf(c.origins(s)...), Reclaims: c.Reclaims, Token: c.Token}
 	if c.Act == escrowRecover {
 		act.Recovers = c.Keys.Items()[0].Fingerprint
 	}

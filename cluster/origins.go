@@ -203,17 +203,8 @@ func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 			return
 		}
 	}
-	if t, known := slot.Former.token(seat.Module, seat.Serial); known && t.Node == seat.Node {
-		seat.Level = t.Level // the same device, with other keys and another code
-	}
-	slot.Former = slot.Former.overwritten(*seat)
-	for _, slots := range []*map[string]Slot{&s.Slots, &s.Removed} {
-		for name, other := range *slots {
-			if _, known := other.Former.token(seat.Module, seat.Serial); known {
-				other.Former = other.Former.overwritten(*seat)
-				*slots = with(*slots, name, other)
-			}
-		}
+	if created.Token != seat.Serial {
+		s.initialized(slot, seat)
 	}
 	if created.Reclaims { // it left before the cluster remembered tokens, or was forgotten
 		slot.Former.Tokens = append(slot.Former.Tokens, FormerToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: Generated, Time: created.Started})
@@ -221,11 +212,22 @@ func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 	}
 }
 
-// overwritten returns f without the serial number of a token that was initialized again, so that the new one cannot pass for it.
-func (f Former) overwritten(seat Seat) Former {
-	return f.anonymous(func(t FormerToken) bool {
+// initialized notes that a token is a new one. If its device had a token before, it keeps the level, but must not pass for that one.
+func (s *State) initialized(slot *Slot, seat *Seat) {
+	before := func(t FormerToken) bool {
 		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
-	})
+	}
+	if at := slices.IndexFunc(slot.Former.Tokens, before); at >= 0 {
+		seat.Level, slot.Former = slot.Former.Tokens[at].Level, slot.Former.anonymous(before)
+	}
+	for _, slots := range []*map[string]Slot{&s.Slots, &s.Removed} {
+		for name, other := range *slots {
+			if slices.ContainsFunc(other.Former.Tokens, before) {
+				other.Former = other.Former.anonymous(before)
+				*slots = with(*slots, name, other)
+			}
+		}
+	}
 }
 
 // anonymous returns f without the serial numbers of some tokens. Their grants then cover those of no other token.

@@ -260,7 +260,7 @@ func formerAll(s *State) {
 	slot.Seats, slot.Former = with(slot.Seats, "node1", seat), former
 	s.Slots = with(s.Slots, slot.Label, slot)
 	s.Removed = with(s.Removed, "old@1", Slot{Label: "old", Created: epoch, Former: former})
-	s.Acts = with(s.Acts, "act-from", Act{ID: "act-from", From: from, Reclaims: true})
+	s.Acts = with(s.Acts, "act-from", Act{ID: "act-from", From: from, Reclaims: true, Token: "900"})
 	s.Approvals = with(s.Approvals, "approval-from", Approval{ID: "approval-from", From: ListOf("old")})
 }
 
