@@ -86,7 +86,7 @@ func (s *State) sameAsker(a Approval, actor Actor, node string) bool {
 }
 
 // actHash is the SHA-256 of everything that an act is: the cluster, the command with all its fields, and
-// who asks where. BeginAct counts without its ID, which is made anew each time, and without its origins: Approval.Gains covers what they mean.
+// who asks where. BeginAct counts without its ID, which is new each time, and without its origins, which Approval.Gains covers.
 func (s *State) actHash(cmd Command, actor Actor, node string) (hash string, data []byte, err error) {
 	if act, ok := cmd.(*BeginAct); ok {
 		plain := *act
