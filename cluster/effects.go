@@ -28,7 +28,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	switch c := cmd.(type) {
 	case *BeginAct:
 		acts := s.effectsOnHSM(c, node)
-		if c.Escrow != "" || c.Act == escrowRecover { // a key is wrapped for another token
+		if c.Escrow != "" || c.Act == escrowRecover || s.restoresElsewhere(c, node) { // a key is wrapped for another token
 			acts = append(acts, syncRelease, syncBuild)
 		}
 		return acts
@@ -112,6 +112,21 @@ func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 		}
 	}
 	return nil
+}
+
+// restoresElsewhere reports whether an act copies keys from a backup to a token that never had them. The first copy of a key after the
+// restore of the cluster does not count: it has no other way back.
+func (s *State) restoresElsewhere(c *BeginAct, node string) bool {
+	if c.Act != backupRestore || s.Protocol() < protocolAccess {
+		return false
+	}
+	here, lost := s.Keys[c.Slot][node], s.lostBy(s.Slots[c.Slot])
+	return slices.ContainsFunc(c.Keys.Items(), func(k ActKey) bool {
+		_, has := here.Keys[k.Fingerprint]
+		_, had := here.Gone[k.Fingerprint]
+		_, missed := lost[k.Fingerprint]
+		return !has && !had && (!missed || s.knowsKey(c.Slot, k.Fingerprint))
+	})
 }
 
 // effectsOfLeaving are those of taking a slot off a node: its keys are out of reach there, and nobody can rebuild a code that

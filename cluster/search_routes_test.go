@@ -151,6 +151,13 @@ func TestSearchLongRoutes(t *testing.T) {
 			{"crypto", "take over", "token ca-1 as spare on node1, manual"},
 			{"crypto", "take over", "token ca-2 as spare on node2, generated"},
 		}},
+		"manual,sync.build,admin": {onAnotherNode, route{
+			{"admin", "set level", "ca on node1 to 0"},
+			{"admin", "take over", "token theirs as ca on node3, manual"},
+			{"admin", "import certificate", "for other in ca on node1"},
+			{"admin", "import certificate", "for other in ca on node2"},
+			{"admin", "restore", "the other key root to ca on node3"},
+		}},
 		"bare,slot.set-mode,admin": {knowsMasterCode, route{
 			{"admin", "end escrow", "of the root key"},
 			{"admin", "allow everything", "in test"},
