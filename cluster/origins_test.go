@@ -272,3 +272,18 @@ func TestNewSlotMayKeepItsKeys(t *testing.T) {
 		t.Errorf("the slot is %+v", slot)
 	}
 }
+
+// States share their lists, and other goroutines apply commands to copies. So nothing may be appended in place.
+func TestUnknownTokenLeavesSharedListAlone(t *testing.T) {
+	s := rootSlot(t, Generated)
+	slot, shared := s.Slots["root"], make([]FormerToken, 2)
+	shared[0] = FormerToken{Node: "node3", Module: "softhsm2", Serial: "300", Mode: Generated, Listed: true}
+	slot.Former.Tokens = shared[:1]
+	s.Slots = with(s.Slots, "root", slot)
+	take := takingOver(s, "root", "200", Generated)
+	take.Reclaims = true
+	rulesOn(s, step{"node2", carl, take})
+	if shared[1] != (FormerToken{}) {
+		t.Errorf("authorization has written %+v to a list of the state", shared[1])
+	}
+}
