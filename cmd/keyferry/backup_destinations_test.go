@@ -14,6 +14,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 )
 
 // TestDestinationCommands: destinations that fail are named with their causes, and the commands go on with the one that works.
@@ -38,8 +39,8 @@ func TestDestinationCommands(t *testing.T) {
 	if err := bucket.CreateBucket("backups"); err != nil {
 		t.Fatal(err)
 	}
-	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config, _ int) {
-		c.Backups = []backupConfig{
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config.File, _ int) {
+		c.Backups = []config.Backup{
 			{Name: "usb", Directory: filepath.Join(dir, "gone")},
 			{Name: "cloud", S3: store.URL + "/backups", CredentialsFile: credentials, Profile: "backups"},
 			{Name: "nas", Directory: nas},

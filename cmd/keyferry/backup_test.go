@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -35,8 +36,8 @@ func (p *paper) Write(b []byte) (int, error) {
 func TestBackupCommands(t *testing.T) {
 	t.Parallel()
 	dir, nas := t.TempDir(), t.TempDir()
-	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config, _ int) {
-		c.Backups = []backupConfig{{Name: "nas", Directory: nas}}
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config.File, _ int) {
+		c.Backups = []config.Backup{{Name: "nas", Directory: nas}}
 	})
 	n.start()
 	n.must("", "init", "--name", "pki")
@@ -93,7 +94,7 @@ func TestBackupCommands(t *testing.T) {
 	n.daemon.stop()
 
 	dir = t.TempDir()
-	fresh := configured(t, dir, "node5", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config, int) {})
+	fresh := configured(t, dir, "node5", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	fresh.start()
 	secrets := code + "\n" + anna.own() + "\n"
 	if _, err := fresh.keyferry(secrets, "backup", "restore", copied, "--as", "anna", "--yes"); err == nil {

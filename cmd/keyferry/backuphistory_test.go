@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/seed"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -72,8 +73,8 @@ func newBackupHistory(t *testing.T, r *rand.Rand) *backupHistory {
 	if err := os.Mkdir(h.nas, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	h.loneNode = configured(t, h.dir, "node1", hsmtest.SoftHSM(t, filepath.Join(h.dir, "softhsm")), func(c *config, _ int) {
-		c.Backups = []backupConfig{{Name: "nas", Directory: h.nas}}
+	h.loneNode = configured(t, h.dir, "node1", hsmtest.SoftHSM(t, filepath.Join(h.dir, "softhsm")), func(c *config.File, _ int) {
+		c.Backups = []config.Backup{{Name: "nas", Directory: h.nas}}
 	})
 	h.start()
 	h.must("", "init")
@@ -233,7 +234,7 @@ func (h *backupHistory) loseAndRestore() {
 	}
 	if !sameHSM {
 		dir := h.t.TempDir()
-		h.loneNode = configured(h.t, dir, "node1", hsmtest.SoftHSM(h.t, filepath.Join(dir, "softhsm")), func(*config, int) {})
+		h.loneNode = configured(h.t, dir, "node1", hsmtest.SoftHSM(h.t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	}
 	h.start()
 	h.must(h.code+h.people[0].own()+"\n"+h.people[1].own()+"\n", "backup", "restore", slices.Max(stored), "--as", "anna", "--as", "bert", "--yes")

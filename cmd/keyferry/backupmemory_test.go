@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 )
 
 // TestBackupKeyNotInDaemon searches the memory of the daemon while backups are created and keys are restored, with the recovery code
@@ -29,7 +30,7 @@ func TestBackupKeyNotInDaemon(t *testing.T) {
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
 	ca := certificateAuthority{t, soft}
-	n := configured(t, dir, "node1", soft, func(*config, int) {})
+	n := configured(t, dir, "node1", soft, func(*config.File, int) {})
 	n.start()
 	n.must("", "init", "--name", "pki")
 	n.must(caCode+"\n", "slots", "create", "payments", "--mode", "manual")

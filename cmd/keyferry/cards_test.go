@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 )
 
 // A holder has a smart card at their own desk: a token of SoftHSM, or a key that the test knows.
@@ -94,7 +95,7 @@ func TestOperatorProtectsWithCards(t *testing.T) {
 	soft, desk := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), hsmtest.SoftHSM(t, filepath.Join(dir, "cards"))
 	t.Setenv("SOFTHSM2_CONF", desk.Env["SOFTHSM2_CONF"])
 	ca := certificateAuthority{t, soft}
-	n := configured(t, dir, "node1", soft, func(*config, int) {})
+	n := configured(t, dir, "node1", soft, func(*config.File, int) {})
 	n.start()
 	n.must("", "init", "--name", "pki")
 	n.must(caCode+"\n", "slots", "create", "payments", "--mode", "manual")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/issuing"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestCertifyCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config, int) {})
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	n.start()
 	run := func(command string, says ...string) string {
 		t.Helper()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/internal/config"
 )
 
 // lostWithKeys returns a backup of a lost cluster that has the keys of the slots a and b but not those of c, its recovery code,
@@ -18,7 +19,7 @@ import (
 func lostWithKeys(t *testing.T) (file, code, password string) {
 	t.Helper()
 	dir := t.TempDir()
-	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config, int) {})
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	n.start()
 	n.must("", "init", "--name", "pki")
 	n.must("", "slots", "create", "a")
@@ -73,8 +74,8 @@ func TestChecklistCommands(t *testing.T) {
 	t.Parallel()
 	file, code, password := lostWithKeys(t)
 	dir := t.TempDir()
-	n := configured(t, dir, "node5", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config, _ int) {
-		c.Modules[0].Name, c.Backups = "other", []backupConfig{{Name: "nas", Directory: t.TempDir()}}
+	n := configured(t, dir, "node5", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(c *config.File, _ int) {
+		c.Modules[0].Name, c.Backups = "other", []config.Backup{{Name: "nas", Directory: t.TempDir()}}
 	})
 	n.start()
 	n.must(code+"\n"+password+"\n", "backup", "restore", file, "--as", "anna", "--yes")

@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"runtime/debug"
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm/worker"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/spf13/cobra"
 )
 
@@ -29,7 +31,7 @@ func (a *app) run(ctx context.Context, args []string) error {
 	return root.ExecuteContext(ctx)
 }
 
-const defaultSocket = "/run/keyferry/keyferry.sock"
+func envOr(name, other string) string { return cmp.Or(os.Getenv(name), other) }
 
 // root is the command table: every command of the program, in the order of the help text.
 func (a *app) root() *cobra.Command {
@@ -49,7 +51,7 @@ per line.`,
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	root.PersistentFlags().StringVar(&a.socket, "socket", envOr("KEYFERRY_SOCKET", defaultSocket), "`path` of the daemon's Unix socket (or KEYFERRY_SOCKET)")
+	root.PersistentFlags().StringVar(&a.socket, "socket", envOr("KEYFERRY_SOCKET", config.DefaultSocket), "`path` of the daemon's Unix socket (or KEYFERRY_SOCKET)")
 	root.AddGroup(&cobra.Group{ID: "node", Title: "This node:"}, &cobra.Group{ID: "keys", Title: "Slots and keys:"}, &cobra.Group{ID: "people", Title: "People:"},
 		&cobra.Group{ID: "more", Title: "More:"})
 	group(root, "node",

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/slots"
 	toml "github.com/pelletier/go-toml/v2"
@@ -79,7 +80,7 @@ type demoSecrets struct {
 type demoNode struct {
 	name   string
 	dir    string
-	conf   config
+	conf   config.File
 	api    *client
 	daemon *exec.Cmd
 	ended  chan struct{}
@@ -197,8 +198,8 @@ func (d *demo) prepareNode(i int, module string) (*demoNode, error) {
 	if err := os.WriteFile(soft, []byte(text), 0o600); err != nil {
 		return nil, err
 	}
-	c := config{Name: name, DataDir: filepath.Join(n.dir, "data"), Socket: filepath.Join(n.dir, "keyferry.sock"), RestartDir: filepath.Join(n.dir, "restart.d"), CodesDir: demoCodes(n.dir),
-		Modules: []moduleConfig{{Name: "softhsm", Path: module, Env: map[string]string{"SOFTHSM2_CONF": soft}}}}
+	c := config.File{Name: name, DataDir: filepath.Join(n.dir, "data"), Socket: filepath.Join(n.dir, "keyferry.sock"), RestartDir: filepath.Join(n.dir, "restart.d"), CodesDir: demoCodes(n.dir),
+		Modules: []config.Module{{Name: "softhsm", Path: module, Env: map[string]string{"SOFTHSM2_CONF": soft}}}}
 	c.WebConf.Listen = fmt.Sprintf("127.0.0.1:%d", d.base+i)
 	c.WebConf.URL = "https://" + c.WebConf.Listen
 	c.Peer.Listen = fmt.Sprintf("127.0.0.1:%d", d.base+demoNodes+i)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/escrow"
 )
@@ -84,7 +85,7 @@ func (a *approver) approve(request string) {
 func TestOperatorRecoversKey(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config, int) {})
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	n.start()
 	n.must("", "init", "--name", "pki")
 	for _, slot := range []string{"pki", "vault"} {

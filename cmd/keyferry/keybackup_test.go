@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -50,7 +51,7 @@ func TestOperatorRestoresKey(t *testing.T) {
 	dir, nas := t.TempDir(), t.TempDir()
 	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
 	ca := certificateAuthority{t, soft}
-	n := configured(t, dir, "node1", soft, func(c *config, _ int) { c.Backups = []backupConfig{{Name: "nas", Directory: nas}} })
+	n := configured(t, dir, "node1", soft, func(c *config.File, _ int) { c.Backups = []config.Backup{{Name: "nas", Directory: nas}} })
 	n.start()
 	n.must("", "init", "--name", "pki")
 	n.must(caCode+"\n", "slots", "create", "payments", "--mode", "manual")

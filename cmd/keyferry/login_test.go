@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/config"
 )
 
 // personCard makes a client certificate, writes it to a file, and gives it with its key.
@@ -114,7 +116,7 @@ func TestLoginCommands(t *testing.T) {
 // console is the address of the node's console.
 func (n *loneNode) console() string {
 	n.t.Helper()
-	c, err := readConfig(n.conf)
+	c, err := config.Read(n.conf)
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
@@ -46,8 +47,8 @@ func newLoneNode(t *testing.T) *loneNode {
 	spy := filepath.Join(dir, "spy.log")
 	soft.Env["PKCS11SPY"], soft.Env["PKCS11SPY_OUTPUT"] = soft.Path, spy
 	soft.Path = hsmtest.Spy(t)
-	n := configured(t, dir, "node1", soft, func(c *config, base int) {
-		c.Metrics = &metricsConfig{Listen: fmt.Sprintf("localhost:%d", base+2), TokenFile: filepath.Join(dir, "metrics.token")} // a name, so by TLS
+	n := configured(t, dir, "node1", soft, func(c *config.File, base int) {
+		c.Metrics = &config.Metrics{Listen: fmt.Sprintf("localhost:%d", base+2), TokenFile: filepath.Join(dir, "metrics.token")} // a name, so by TLS
 		if err := os.WriteFile(c.Metrics.TokenFile, []byte(metricsToken+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -57,11 +58,11 @@ func newLoneNode(t *testing.T) *loneNode {
 }
 
 // configured writes the configuration of a node into dir.
-func configured(t *testing.T, dir, name string, module hsm.Config, change func(c *config, base int)) *loneNode {
+func configured(t *testing.T, dir, name string, module hsm.Config, change func(c *config.File, base int)) *loneNode {
 	t.Helper()
 	n := &loneNode{t: t, conf: filepath.Join(dir, "keyferry.toml"), socket: filepath.Join(dir, "k.sock"), base: hsmtest.Ports(t, 2*demoNodes)}
-	c := config{Name: name, DataDir: filepath.Join(dir, "data"), Socket: n.socket,
-		Modules: []moduleConfig{{Name: "softhsm", Path: module.Path, Env: module.Env}}}
+	c := config.File{Name: name, DataDir: filepath.Join(dir, "data"), Socket: n.socket,
+		Modules: []config.Module{{Name: "softhsm", Path: module.Path, Env: module.Env}}}
 	c.Peer.Listen = fmt.Sprintf("127.0.0.1:%d", n.base)
 	c.Peer.Address, c.WebConf.Listen = c.Peer.Listen, fmt.Sprintf("127.0.0.1:%d", n.base+1)
 	c.WebConf.URL = "https://" + c.WebConf.Listen

@@ -18,6 +18,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -56,7 +57,7 @@ func TestMain(m *testing.M) {
 
 // serveAs is a daemon that is not quite as others.
 func serveAs(path string, change func(*node.Config)) error {
-	cfg, err := readConfig(path)
+	cfg, err := config.Read(path)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/config"
 )
 
 const metricsToken = "a token that nobody guesses"
@@ -47,30 +49,11 @@ func (n *loneNode) metrics(owner, token string, wants ...string) {
 	}
 }
 
-// TestMetricsConfig: other machines cannot ask by mistake.
-func TestMetricsConfig(t *testing.T) {
-	for _, c := range []struct {
-		listen, token, says string
-		local               bool
-	}{
-		{"127.0.0.1:9464", "", "", true}, {"[::1]:9464", "", "", true}, {"127.0.0.1:9464", "/etc/token", "", true},
-		{"0.0.0.0:9464", "/etc/token", "", false}, {"localhost:9464", "/etc/token", "", false},
-		{"0.0.0.0:9464", "", "other machines can reach", false}, {":9464", "", "other machines can reach", false}, {"[::]:9464", "", "other machines can reach", false},
-		{"9464", "", "host:port", false}, {"", "", "host:port", false}, {"127.0.0.1:9464", "token", "absolute path", true},
-	} {
-		m := metricsConfig{Listen: c.listen, TokenFile: c.token}
-		err := m.check()
-		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) || m.local() != c.local {
-			t.Errorf("%+v: %v, only from here: %t", c, err, m.local())
-		}
-	}
-}
-
 // TestMetricsToken: nobody gets in without the token as it is now, nor where it cannot be read or is too short.
 func TestMetricsToken(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
-	c := metricsConfig{Listen: "127.0.0.1:1", TokenFile: file}
-	h := c.guard(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), slog.New(slog.DiscardHandler))
+	c := config.Metrics{Listen: "127.0.0.1:1", TokenFile: file}
+	h := guardMetrics(c, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), slog.New(slog.DiscardHandler))
 	for _, step := range []struct {
 		token, shown string
 		status       int

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	toml "github.com/pelletier/go-toml/v2"
@@ -79,7 +80,7 @@ func (n *network) start(t *testing.T, i int) {
 	dir := filepath.Join(n.dir, name)
 	soft := hsmtest.SoftHSM(t, dir)
 	module, faulty := hsmtest.NewFaulty(t, dir, soft)
-	c := config{Name: name, DataDir: filepath.Join(dir, "data"), Socket: filepath.Join(dir, "k.sock"), Modules: []moduleConfig{{Name: "softhsm", Path: module.Path, Env: module.Env}}}
+	c := config.File{Name: name, DataDir: filepath.Join(dir, "data"), Socket: filepath.Join(dir, "k.sock"), Modules: []config.Module{{Name: "softhsm", Path: module.Path, Env: module.Env}}}
 	c.Peer.Listen, c.WebConf.Listen = net.JoinHostPort(address(i), "8441"), net.JoinHostPort(address(i), "8440")
 	c.Peer.Address, c.WebConf.URL = c.Peer.Listen, "https://"+c.WebConf.Listen
 	b, err := toml.Marshal(c)

@@ -22,6 +22,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/apps"
 	toml "github.com/pelletier/go-toml/v2"
 )
@@ -91,8 +92,8 @@ func newWebServer(t *testing.T) *webServer {
 		hsmtest.Missing(t, "a tmpfs on /dev/shm")
 	}
 	t.Cleanup(func() { os.RemoveAll(codes) })
-	c := config{Name: "node1", DataDir: filepath.Join(dir, "data"), Socket: filepath.Join(dir, "keyferry.sock"), RestartDir: filepath.Join(dir, "restart.d"), CodesDir: filepath.Join(codes, "codes"),
-		Modules: []moduleConfig{{Name: "softhsm", Path: soft.Path, Env: soft.Env}}}
+	c := config.File{Name: "node1", DataDir: filepath.Join(dir, "data"), Socket: filepath.Join(dir, "keyferry.sock"), RestartDir: filepath.Join(dir, "restart.d"), CodesDir: filepath.Join(codes, "codes"),
+		Modules: []config.Module{{Name: "softhsm", Path: soft.Path, Env: soft.Env}}}
 	c.WebConf.Listen = fmt.Sprintf("127.0.0.1:%d", base)
 	c.WebConf.URL = "https://" + c.WebConf.Listen
 	c.Peer.Listen = fmt.Sprintf("127.0.0.1:%d", base+1)

@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 )
 
 // TestOffersByCommand closes a slot, seals it and removes its keys, in a script and at a terminal.
 func TestOffersByCommand(t *testing.T) {
 	dir := t.TempDir()
-	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config, int) {})
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm")), func(*config.File, int) {})
 	n.start()
 	n.must("", "init", "--name", "pki")
 	n.must(caCode+"\n", "slots", "create", "ca", "--mode", "manual")

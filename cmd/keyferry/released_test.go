@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"golang.org/x/sys/unix"
@@ -86,7 +87,7 @@ func newReleased(t *testing.T, dir, name string) *releasedNode {
 	if err := json.Unmarshal(text, &n.releasedFacts); err != nil {
 		t.Fatal(err)
 	}
-	n.loneNode = configured(t, dir, name, n.soft, func(*config, int) {})
+	n.loneNode = configured(t, dir, name, n.soft, func(*config.File, int) {})
 	return n
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf"
 	"github.com/spf13/cobra"
@@ -33,7 +34,7 @@ with "keyferry first-code". Or run "keyferry init" on the first node, and "keyfe
 others.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cfg, err := readConfig(path)
+			cfg, err := config.Read(path)
 			if err != nil {
 				return err
 			}
@@ -42,13 +43,13 @@ others.`,
 			return serve(ctx, cfg, a.err)
 		},
 	}
-	c.Flags().StringVar(&path, "config", "/etc/keyferry/keyferry.toml", "`file` with the configuration")
+	c.Flags().StringVar(&path, "config", config.DefaultPath, "`file` with the configuration")
 	return c
 }
 
 // serve runs a daemon until ctx ends. It starts what others need first, and stops in the reverse order:
 // first nobody new is let in, then the node ends its work, last its modules. Tests change what the node is told.
-func serve(ctx context.Context, cfg config, logTo io.Writer, tests ...func(*node.Config)) error {
+func serve(ctx context.Context, cfg config.File, logTo io.Writer, tests ...func(*node.Config)) error {
 	log, err := newLog(cfg.LogLevel, logTo)
 	if err != nil {
 		return err
@@ -57,7 +58,7 @@ func serve(ctx context.Context, cfg config, logTo io.Writer, tests ...func(*node
 		return err
 	}
 	// 1. The node: its store, its modules and, if it is a member, its part in the cluster.
-	nc := cfg.node()
+	nc := cfg.Node(version())
 	nc.Log = log
 	if err := hsm.LockMemory(); err != nil && hsm.Swaps() {
 		log.Warn("codes in memory can be written to the swap space of this machine", "error", err)

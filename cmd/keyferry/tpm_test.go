@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -37,8 +38,8 @@ func TestLaterKeyOnTPM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, dir), func(c *config, _ int) {
-		c.Modules = append(c.Modules, moduleConfig{Name: "tpm", Path: tpm.Path, Env: tpm.Env})
+	n := configured(t, dir, "node1", hsmtest.SoftHSM(t, dir), func(c *config.File, _ int) {
+		c.Modules = append(c.Modules, config.Module{Name: "tpm", Path: tpm.Path, Env: tpm.Env})
 	})
 	n.start()
 	n.must("", "init", "--name", "pki")

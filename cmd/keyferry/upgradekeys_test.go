@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/miekg/pkcs11"
 	toml "github.com/pelletier/go-toml/v2"
@@ -113,7 +114,7 @@ func (u *upgrade) objects(i int) (list []string) {
 func (u *upgrade) backsUp() {
 	u.t.Helper()
 	n, place := u.nodes[0], u.t.TempDir()
-	n.conf.Backups = []backupConfig{{Name: "nas", Directory: place}}
+	n.conf.Backups = []config.Backup{{Name: "nas", Directory: place}}
 	text, err := toml.Marshal(n.conf)
 	u.done(err)
 	u.done(os.WriteFile(n.configPath(), text, 0o600))

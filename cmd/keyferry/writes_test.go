@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/seed"
 	"github.com/keyferry/keyferry/node"
 )
@@ -50,10 +51,10 @@ func newWriters(t *testing.T) *writers {
 	}
 	modules := []hsm.Config{hsmtest.SoftHSM(t, filepath.Join(dirs[0], "softhsm")), hsmtest.SoftHSM(t, filepath.Join(dirs[1], "softhsm"))}
 	w := &writers{t: t, dir: dirs[1], disk: disk, modules: modules, confirmed: map[string]int{}, unseen: map[string]int{}}
-	w.well = configured(t, dirs[0], "node1", modules[0], func(*config, int) {})
-	w.victim = configured(t, dirs[1], "node2", modules[1], func(c *config, base int) {
+	w.well = configured(t, dirs[0], "node1", modules[0], func(*config.File, int) {})
+	w.victim = configured(t, dirs[1], "node2", modules[1], func(c *config.File, base int) {
 		c.CodesDir = codes
-		c.Syslog = &syslogConfig{Address: fmt.Sprintf("127.0.0.1:%d", base+3), CAFile: filepath.Join(dirs[1], "absent.pem")} // so the queue keeps all
+		c.Syslog = &config.Syslog{Address: fmt.Sprintf("127.0.0.1:%d", base+3), CAFile: filepath.Join(dirs[1], "absent.pem")} // so the queue keeps all
 	})
 	w.well.start()
 	w.victim.start()

@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"os"
@@ -9,18 +9,6 @@ import (
 
 // What the daemon calls for others is named by root, once each, over TLS.
 func TestOutwardConfig(t *testing.T) {
-	const head = `name = "node1"
-data_dir = "/var/lib/keyferry"
-[peer]
-listen = "127.0.0.1:7443"
-address = "127.0.0.1:7443"
-[webconf]
-listen = "127.0.0.1:8443"
-url = "https://127.0.0.1:8443"
-[[module]]
-name = "softhsm"
-path = "/usr/lib/softhsm/libsofthsm2.so"
-`
 	const kube, hook = "[[kubernetes]]\nname = \"prod\"\nserver = \"https://kube.example:6443\"\n", "[[webhook]]\nname = \"deployer\"\n"
 	for _, c := range []struct{ what, text, says string }{
 		{"all of it", kube + "token_file = \"/etc/t\"\nca_file = \"/etc/c\"\n" + hook + "url = \"https://deploy.example/x?y=1\"\n", ""},
@@ -33,14 +21,14 @@ path = "/usr/lib/softhsm/libsofthsm2.so"
 		{"an unknown setting", hook + "url = \"https://x\"\nsecret = \"x\"\n", "do not exist"},
 	} {
 		path := filepath.Join(t.TempDir(), "keyferry.toml")
-		if err := os.WriteFile(path, []byte(head+c.text), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(restOfConfig+c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		conf, err := readConfig(path)
+		conf, err := Read(path)
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", c.what, err)
 		}
-		if n := conf.node(); err == nil && (n.CodesDir != defaultCodes || len(n.Kubernetes) != 1 || n.Webhooks[0].URL != "https://deploy.example/x?y=1") {
+		if n := conf.Node(""); err == nil && (n.CodesDir != defaultCodes || len(n.Kubernetes) != 1 || n.Webhooks[0].URL != "https://deploy.example/x?y=1") {
 			t.Errorf("%s: %+v", c.what, n)
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"os"
@@ -26,12 +26,12 @@ path = "/usr/lib/softhsm/libsofthsm2.so"
 
 // TestSavedConfig: a configuration holds however an editor saves it, or the message says how to save it.
 func TestSavedConfig(t *testing.T) {
-	read := func(text string) (config, error) {
+	read := func(text string) (File, error) {
 		path := filepath.Join(t.TempDir(), "keyferry.toml")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return readConfig(path)
+		return Read(path)
 	}
 	text := "codes_dir = \"/run/Schlüssel\"\n" + restOfConfig
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
@@ -63,15 +63,15 @@ func TestClockLimit(t *testing.T) {
 		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c, err := readConfig(path)
+		c, err := Read(path)
 		if want < 0 {
 			if err == nil || !strings.Contains(err.Error(), "clock_limit") {
 				t.Errorf("%s: %v", text, err)
 			}
 			continue
 		}
-		if err != nil || c.node().ClockLimit != want {
-			t.Errorf("%s: %v, %v", text, c.node().ClockLimit, err)
+		if err != nil || c.Node("").ClockLimit != want {
+			t.Errorf("%s: %v, %v", text, c.Node("").ClockLimit, err)
 		}
 	}
 }

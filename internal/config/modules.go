@@ -1,0 +1,49 @@
+package config
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// Module is a PKCS#11 module of the node.
+type Module struct {
+	Name     string            `toml:"name"`
+	Path     string            `toml:"path"`
+	Env      map[string]string `toml:"env,omitempty"`
+	InitArgs string            `toml:"init_args,omitempty"`
+}
+
+// Library is a library of which people may register modules in the console, besides those in the usual places.
+type Library struct {
+	Name     string            `toml:"name" comment:"name that the console shows"`
+	Path     string            `toml:"path" comment:"PKCS#11 library; only root may be able to write there"`
+	Env      map[string]string `toml:"env,omitempty"`
+	InitArgs string            `toml:"init_args,omitempty"`
+	Ask      []string          `toml:"ask,omitempty" comment:"environment variables that people enter when they register a module, such as credentials"`
+}
+
+func checkLibraries(list []Library) error {
+	seen := map[string]bool{}
+	for _, l := range list {
+		if err := cluster.CheckNodeName(l.Name); err != nil {
+			return fmt.Errorf("name of [[library]]: %w", err)
+		}
+		if seen[l.Name] || !filepath.IsAbs(l.Path) {
+			return fmt.Errorf("[[library]] %q needs a unique name and an absolute path", l.Name)
+		}
+		for _, variable := range l.Ask {
+			if strings.HasPrefix(variable, "LD_") || !variableName.MatchString(variable) {
+				return fmt.Errorf("[[library]] %q: people cannot enter the environment variable %q", l.Name, variable)
+			}
+		}
+		seen[l.Name] = true
+	}
+	return nil
+}
+
+// variableName is what variables of the environment are called.
+var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)

@@ -1,0 +1,62 @@
+package config
+
+import (
+	"fmt"
+	"net/url"
+	"path/filepath"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// Kubernetes is a Kubernetes whose workloads may be restarted.
+type Kubernetes struct {
+	Name      string `toml:"name" comment:"name that applications use"`
+	Server    string `toml:"server" comment:"https URL of the API"`
+	CAFile    string `toml:"ca_file,omitempty" comment:"certificates of its issuers; default: those of the system"`
+	TokenFile string `toml:"token_file" comment:"bearer token"`
+}
+
+// Webhook is an address that is told when an application is to be restarted.
+type Webhook struct {
+	Name   string `toml:"name" comment:"name that applications use"`
+	URL    string `toml:"url" comment:"https"`
+	CAFile string `toml:"ca_file,omitempty" comment:"certificates of its issuers; default: those of the system"`
+}
+
+// checkOutward checks what the daemon calls to have applications restarted.
+func (c *File) checkOutward() error {
+	seen := map[string]bool{}
+	named := func(kind, name, address string, files ...string) error {
+		if err := cluster.CheckNodeName(name); err != nil {
+			return fmt.Errorf("name of %s: %w", kind, err)
+		}
+		if seen[kind+name] {
+			return fmt.Errorf("%s %q exists twice", kind, name)
+		}
+		seen[kind+name] = true
+		u, err := url.Parse(address)
+		if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil {
+			return fmt.Errorf("%s %q needs an https URL without a password, not %q", kind, name, address)
+		}
+		for _, f := range files {
+			if f != "" && !filepath.IsAbs(f) {
+				return fmt.Errorf("%s %q: file names must be absolute paths, not %q", kind, name, f)
+			}
+		}
+		return nil
+	}
+	for _, k := range c.Kubernetes {
+		if err := named("[[kubernetes]]", k.Name, k.Server, k.CAFile, k.TokenFile); err != nil {
+			return err
+		}
+		if k.TokenFile == "" {
+			return fmt.Errorf("[[kubernetes]] %q needs a token_file", k.Name)
+		}
+	}
+	for _, w := range c.Webhooks {
+		if err := named("[[webhook]]", w.Name, w.URL, w.CAFile); err != nil {
+			return err
+		}
+	}
+	return nil
+}

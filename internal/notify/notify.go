@@ -1,0 +1,40 @@
+// Package notify decides which problems and waiting approvals people are told about, and when.
+package notify
+
+import (
+	"context"
+	"time"
+)
+
+// A Message says that a problem has begun or ended, or that a request waits for approval or no longer does.
+type Message struct {
+	ID       string // the same at the beginning and the end, in every repetition, and on every node
+	Kind     string // a code such as slot_closed
+	Severity string // bad, warn or info
+	Cluster  string
+	Node     string // that it concerns; empty for the whole cluster
+	Subject  string // the slot, application or destination that it concerns, if any
+	Text     string
+	Remedy   string
+	URL      string // of the page where it can be dealt with
+	Began    time.Time
+	Ended    time.Time // zero while it lasts
+	Sender   string    // the node that sends it
+	Test     bool      // somebody asked for a test message
+}
+
+// A Recipient is a mail or webhook destination from the configuration file.
+type Recipient struct {
+	Name      string // the same name on several nodes is one recipient
+	Kind      string // mail, json, slack, teams or alertmanager
+	Where     string // what pages may show of its address: never a secret
+	Severity  string // the least that it is told about
+	Approvals bool   // it is told about waiting approvals
+	KeyLabels bool   // messages may name keys
+
+	// Repeat is how often open problems must be sent again, for a receiver that forgets them. Zero: never.
+	Repeat time.Duration
+
+	// Send returns nil only if the receiver has accepted all messages. Its errors contain no secrets.
+	Send func(ctx context.Context, messages []Message) error
+}
