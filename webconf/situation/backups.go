@@ -93,7 +93,7 @@ func (b Backups) Verdict() words.Mark {
 // Notes returns what the backups lack besides keys.
 func (b Backups) Notes() []Problem {
 	if b.Coverage.Restoring { // the status page has the checklist
-		return append([]Problem{backupProblem(Warn, "Keys of the lost cluster are not restored yet.", "They are not counted here. Keep all older backups until the checklist is finished.")}, b.stateProblems()...)
+		return append([]Problem{backupProblem(restoreUnfinished.of("", ""), Warn, "Keys of the lost cluster are not restored yet.", "They are not counted here. Keep all older backups until the checklist is finished.")}, b.stateProblems()...)
 	}
 	return b.stateProblems()
 }

@@ -30,7 +30,7 @@ func (v *Situation) LimitProblems() (list []Problem) {
 		if slot := v.State.Slots[s.Label]; slot.Sync.Mode == cluster.Automatic && len(slot.Seats) > 1 {
 			severity = Warn
 		}
-		list = append(list, Problem{severity, text, remedy + " After you have changed the HSM, test the slot again.", paths.Slot(s.Label) + "#test", "Show slot"})
+		list = append(list, Problem{hsmLimits.of(v.Node, s.Label), severity, text, remedy + " After you have changed the HSM, test the slot again.", paths.Slot(s.Label) + "#test", "Show slot"})
 	}
 	return append(list, v.GapProblems()...)
 }
@@ -64,7 +64,7 @@ func (v *Situation) GapProblems() (list []Problem) {
 				severity = Warn
 			}
 			text := fmt.Sprintf("Keys of slot %s cannot be copied from %s to %s.", label, coverage.ListOf(g.From), coverage.ListOf(g.To))
-			list = append(list, Problem{severity, text, words.Sentence(g.Why), "/hsm", "Show HSM"})
+			list = append(list, Problem{hsmsDiffer.of("", label), severity, text, words.Sentence(g.Why), "/hsm", "Show HSM"})
 		}
 	}
 	return list

@@ -32,9 +32,9 @@ func (v *Situation) StuckProblems() []Problem {
 	const remedy = "No package can copy %s to other nodes, and if the HSM fails without a backup, %s. Accept that %s there, or create a new key that can be copied and use it instead."
 	if len(keys) == 1 {
 		k := keys[0]
-		return []Problem{{Warn, fmt.Sprintf("The key %s cannot be copied from %s.", KeyName(k.Key), words.And(k.Holders)), fmt.Sprintf(remedy, "it", "it is lost", "it stays"), paths.Key(k.Slot, k.Key.Fingerprint), "Decide"}}
+		return []Problem{{keysStuck.of("", ""), Warn, fmt.Sprintf("The key %s cannot be copied from %s.", KeyName(k.Key), words.And(k.Holders)), fmt.Sprintf(remedy, "it", "it is lost", "it stays"), paths.Key(k.Slot, k.Key.Fingerprint), "Decide"}}
 	}
-	return []Problem{{Warn, fmt.Sprintf("%s cannot be copied to other nodes.", words.Plural(len(keys), "key")), fmt.Sprintf(remedy, "them", "they are lost", "they stay"), KeyFilter{Show: showStuck}.Path("/coverage"), "Show keys"}}
+	return []Problem{{keysStuck.of("", ""), Warn, fmt.Sprintf("%s cannot be copied to other nodes.", words.Plural(len(keys), "key")), fmt.Sprintf(remedy, "them", "they are lost", "they stay"), KeyFilter{Show: showStuck}.Path("/coverage"), "Show keys"}}
 }
 
 // CertificateProblems are certificates that expire, and keys that have none yet.
@@ -51,18 +51,18 @@ func (v *Situation) CertificateProblems() []Problem {
 		if v.Now.After(t.Ends) {
 			severity, verb = Bad, "expired"
 		}
-		list = append(list, Problem{severity, fmt.Sprintf("The certificate of key %s in slot %s %s %s.", t.Label, t.Slot, verb, words.Relative(t.Ends, v.Now)),
+		list = append(list, Problem{certificateExpires.of("", t.Slot, t.Fingerprint), severity, fmt.Sprintf("The certificate of key %s in slot %s %s %s.", t.Label, t.Slot, verb, words.Relative(t.Ends, v.Now)),
 			"Programs reject it once it has expired. Renew it on its page, with the same key.", paths.Certificate(t.Slot, t.Fingerprint), "Renew certificate"})
 	}
 	switch {
 	case len(waiting) == 1:
-		list = append(list, Problem{Info, fmt.Sprintf("Key %s has no certificate yet.", waiting[0]), "Create its certificate, or import it when the CA has signed it.", path, "Complete this"})
+		list = append(list, Problem{certificateLacking.of("", ""), Info, fmt.Sprintf("Key %s has no certificate yet.", waiting[0]), "Create its certificate, or import it when the CA has signed it.", path, "Complete this"})
 	case len(waiting) > 1:
 		names := waiting[:min(len(waiting), 5)]
 		if more := len(waiting) - len(names); more > 0 {
 			names = append(slices.Clone(names), strconv.Itoa(more)+" more")
 		}
-		list = append(list, Problem{Info, fmt.Sprintf("%s have no certificate yet: %s.", words.Plural(len(waiting), "key"), words.And(names)), "Create the certificates, or import them when the CA has signed them. The slots' pages list these keys.", "/slots", "Show slots"})
+		list = append(list, Problem{certificateLacking.of("", ""), Info, fmt.Sprintf("%s have no certificate yet: %s.", words.Plural(len(waiting), "key"), words.And(names)), "Create the certificates, or import them when the CA has signed them. The slots' pages list these keys.", "/slots", "Show slots"})
 	}
 	return list
 }
@@ -89,7 +89,7 @@ func (v *Situation) destructionProblems() []Problem {
 	if open == 0 {
 		return nil
 	}
-	return []Problem{{Warn, fmt.Sprintf("%s ordered to be destroyed %s still on %s.", words.Plural(open, "key"), words.Are(open), words.And(slices.Sorted(maps.Keys(on)))),
+	return []Problem{{destructionOpen.of("", ""), Warn, fmt.Sprintf("%s ordered to be destroyed %s still on %s.", words.Plural(open, "key"), words.Are(open), words.And(slices.Sorted(maps.Keys(on)))),
 		"A node destroys its copy once its slot is open.", "/coverage/destroyed", "Show keys"}}
 }
 
@@ -98,11 +98,11 @@ func (v *Situation) guestProblems() (list []Problem) {
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		for _, g := range slots.Guests(v.State, label) {
 			if g.Custodians {
-				list = append(list, Problem{Warn, fmt.Sprintf("Slot %s on %s waits for its custodians.", label, g.Node),
+				list = append(list, Problem{notAdmitted.of(g.Node, label), Warn, fmt.Sprintf("Slot %s on %s waits for its custodians.", label, g.Node),
 					"It gets no keys until they have entered their passphrases, which gives the new token their shared code.", paths.Slot(label) + "/custody", "Show custodians"})
 				continue
 			}
-			list = append(list, Problem{Warn, fmt.Sprintf("%s has not been admitted to slot %s yet.", g.Node, label),
+			list = append(list, Problem{notAdmitted.of(g.Node, label), Warn, fmt.Sprintf("%s has not been admitted to slot %s yet.", g.Node, label),
 				"The keys of this slot are guarded. They are copied there only after a security officer has admitted the node, on the slot’s page or with keyferry slots admit.", paths.Slot(label) + "#guests", "Show slot"})
 		}
 	}

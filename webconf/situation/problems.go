@@ -13,6 +13,7 @@ import (
 
 // A Problem is something that does not work as it should, and what to do about it.
 type Problem struct {
+	Identity
 	Severity string `json:"severity"` // bad, warn or info
 	Text     string `json:"text"`
 	Remedy   string `json:"remedy"`
@@ -32,11 +33,11 @@ var Severities = []string{Bad, Warn, Info}
 // Problems are listed with the most urgent first.
 func (v *Situation) Problems() []Problem {
 	if l := v.Left; l != nil {
-		return []Problem{{Bad, fmt.Sprintf("%s is no longer part of the cluster: %s was forced to continue without it, %s.", v.Node, l.Node, words.Relative(l.Time, v.Now)),
+		return []Problem{{leftBehind.of(v.Node, ""), Bad, fmt.Sprintf("%s is no longer part of the cluster: %s was forced to continue without it, %s.", v.Node, l.Node, words.Relative(l.Time, v.Now)),
 			"It opens no slots, and this console shows old data. Its HSM and the keys in it were not changed. The node can join again.", "/removed", "Show next steps"}}
 	}
 	if !v.Removed.IsZero() { // which is the cause of everything else
-		return []Problem{{Bad, fmt.Sprintf("%s was removed from cluster %s.", v.Node, v.State.Cluster.Name),
+		return []Problem{{nodeRemoved.of(v.Node, ""), Bad, fmt.Sprintf("%s was removed from cluster %s.", v.Node, v.State.Cluster.Name),
 			"It gets no updates and opens no slots, and this console shows old data. Its HSM and the keys in it were not changed.", "/removed", "Show next steps"}}
 	}
 	list := slices.Concat(v.quorumProblems(), v.theftProblems(), v.restoreProblems(), v.tokenProblems(), v.reportProblems(), v.slotProblems(), v.LimitProblems(), v.guestProblems(), v.appProblems(), v.stoppedRestarts(), v.keyProblems(), v.CertificateProblems(), v.WaitingProblems(), v.destructionProblems(), v.nodeProblems(), v.identityProblems(), v.lockProblems(), v.AuditProblems(), v.backupProblems(), v.escrowProblems(), v.signingProblems())
@@ -48,7 +49,7 @@ func (v *Situation) Problems() []Problem {
 
 func (v *Situation) quorumProblems() []Problem {
 	if a := v.Apart; a != nil && v.Status.Quorum {
-		return []Problem{{Bad, fmt.Sprintf("There are two clusters now: %s was forced to continue without %s, %s.", a.Node, v.Node, words.Relative(a.Time, v.Now)),
+		return []Problem{{twoClusters.of(v.Node, ""), Bad, fmt.Sprintf("There are two clusters now: %s was forced to continue without %s, %s.", a.Node, v.Node, words.Relative(a.Time, v.Now)),
 			fmt.Sprintf("Neither sees changes in the other. Decide which one to keep. To keep this one, remove %s here. To keep the other, stop the daemons on this side, clear their data directories, and let the nodes join again.", a.Node), "/cluster", "Show nodes"}}
 	}
 	if v.Status.Quorum {
@@ -64,7 +65,7 @@ func (v *Situation) quorumProblems() []Problem {
 			remedy += fmt.Sprintf(" Offline: %s. If they are permanently lost, one node can be forced to continue without them.", words.And(silent))
 		}
 	}
-	return []Problem{{Bad, text, remedy, "/cluster", "Show nodes"}}
+	return []Problem{{noMajority.of(v.Node, ""), Bad, text, remedy, "/cluster", "Show nodes"}}
 }
 
 func (v *Situation) tokenProblems() []Problem {
@@ -75,24 +76,24 @@ func (v *Situation) tokenProblems() []Problem {
 			if m.Err != nil {
 				text = fmt.Sprintf("The PKCS#11 module %s is not running on %s: %v.", name, v.Node, m.Err)
 			}
-			list = append(list, Problem{Bad, text,
+			list = append(list, Problem{moduleStopped.of(v.Node, name), Bad, text,
 				"Keyferry restarts it automatically. If it stays down, check that the device is connected and its library is installed. The node's log has details.", "/hsm", "Show HSM"})
 		}
 	}
 	switch {
 	case v.AdminRefused != nil:
-		list = append(list, Problem{Bad, fmt.Sprintf("The admin token of %s rejects the code that the node has stored, so the node cannot sign.", v.Node),
+		list = append(list, Problem{adminClosed.of(v.Node, ""), Bad, fmt.Sprintf("The admin token of %s rejects the code that the node has stored, so the node cannot sign.", v.Node),
 			"Another program has changed the token or its code. Packages cannot be created or imported here until the token is restored. Restore it from the HSM's backup, or remove this node on the Cluster page of another node and let it join again.", "/hsm", "Show HSM"})
 	case !v.AdminOpen && !v.moduleDown():
-		list = append(list, Problem{Bad, fmt.Sprintf("The admin token of %s is not open, so the node cannot sign.", v.Node),
+		list = append(list, Problem{adminClosed.of(v.Node, ""), Bad, fmt.Sprintf("The admin token of %s is not open, so the node cannot sign.", v.Node),
 			"The node tries again every minute. Until it succeeds, packages cannot be created or imported here.", "/hsm", "Show HSM"})
 	}
 	if v.Swappable != "" {
-		list = append(list, Problem{Warn, fmt.Sprintf("Codes in the memory of %s may be written to disk by swapping: %s.", v.Node, v.Swappable),
+		list = append(list, Problem{swapping.of(v.Node, ""), Warn, fmt.Sprintf("Codes in the memory of %s may be written to disk by swapping: %s.", v.Node, v.Swappable),
 			"Allow the daemon to lock its memory, or turn swap off. Then restart the daemon.", "/hsm", "Show HSM"})
 	}
 	if left := v.CertificateEnds.Sub(v.Now); !v.CertificateEnds.IsZero() && left < certificateWarning {
-		list = append(list, Problem{Warn, fmt.Sprintf("The TLS certificate of %s expires %s.", v.Node, words.Relative(v.CertificateEnds, v.Now)),
+		list = append(list, Problem{tlsExpires.of(v.Node, ""), Warn, fmt.Sprintf("The TLS certificate of %s expires %s.", v.Node, words.Relative(v.CertificateEnds, v.Now)),
 			"The node renews it automatically as soon as its admin token is open. After it has expired, the other nodes refuse connections from this node.", "/hsm", "Show HSM"})
 	}
 	return list
@@ -121,7 +122,7 @@ func (v *Situation) appProblems() []Problem {
 		if again, ok := v.AppAgain[name]; ok {
 			remedy = fmt.Sprintf("Keyferry tries again %s (attempt %d of %d).", words.Relative(again, v.Now), run.Try+1, run.Tries)
 		}
-		list = append(list, Problem{Bad, fmt.Sprintf("Application %s was not restarted on %s: %s", name, v.Node, words.Stopped(run.Detail)), remedy, paths.Application(name), "Show application"})
+		list = append(list, Problem{restartFailed.of(v.Node, name), Bad, fmt.Sprintf("Application %s was not restarted on %s: %s", name, v.Node, words.Stopped(run.Detail)), remedy, paths.Application(name), "Show application"})
 	}
 	return list
 }
@@ -129,7 +130,7 @@ func (v *Situation) appProblems() []Problem {
 func (v *Situation) keyProblems() []Problem {
 	var list []Problem
 	if s := v.Summary; s.Open() > 0 {
-		list = append(list, Problem{Bad, fmt.Sprintf("%s missing on some nodes.", gapWords(s)),
+		list = append(list, Problem{keysMissing.of("", ""), Bad, fmt.Sprintf("%s missing on some nodes.", gapWords(s)),
 			"Applications on a node without a key fail when they need it. " + v.gapRemedy(), "/coverage?show=gaps", "Show keys"})
 	}
 	list = slices.Concat(list, v.incompleteProblems(), v.failureProblems(), v.AloneProblems(), v.StuckProblems())
@@ -137,11 +138,11 @@ func (v *Situation) keyProblems() []Problem {
 	for _, slot := range v.Slots {
 		loose += slot.Loose
 		if slot.Unnoticed != "" && slot.State == cluster.Active {
-			list = append(list, Problem{Info, fmt.Sprintf("New keys in slot %s on %s may not be listed.", slot.Label, v.Node), slot.Unnoticed, paths.Slot(slot.Label), "Show slot"})
+			list = append(list, Problem{keysUnnoticed.of(v.Node, slot.Label), Info, fmt.Sprintf("New keys in slot %s on %s may not be listed.", slot.Label, v.Node), slot.Unnoticed, paths.Slot(slot.Label), "Show slot"})
 		}
 	}
 	if loose > 0 {
-		list = append(list, Problem{Warn, fmt.Sprintf("Tokens of %s hold %s.", v.Node, words.Plural(loose, "incomplete object")),
+		list = append(list, Problem{objectsLacking.of(v.Node, ""), Warn, fmt.Sprintf("Tokens of %s hold %s.", v.Node, words.Plural(loose, "incomplete object")),
 			"Another program created them or is still creating them. They are not synchronized. If they remain, remove them with that program.", "/slots", "Show slots"})
 	}
 	return list
@@ -180,7 +181,7 @@ func (v *Situation) AloneProblems() []Problem {
 	case 0:
 		return nil
 	case 1:
-		return []Problem{{Warn, alone[0].Sentence(), alone[0].Named() + " " + alone[0].Remedy() + " Unreachable nodes and closed slots are not included.", alone[0].Path(), "Show keys"}}
+		return []Problem{{keysAlone.of("", ""), Warn, alone[0].Sentence(), alone[0].Named() + " " + alone[0].Remedy() + " Unreachable nodes and closed slots are not included.", alone[0].Path(), "Show keys"}}
 	}
 	keys, nodes, holds := 0, []string{}, "node"
 	for _, a := range alone {
@@ -193,7 +194,7 @@ func (v *Situation) AloneProblems() []Problem {
 	if len(nodes) > mostNamed {
 		nodes = append(nodes[:mostNamed], words.Plural(len(nodes)-mostNamed, "more node"))
 	}
-	return []Problem{{Warn, fmt.Sprintf("%s exist on one %s only: %s.", words.Plural(keys, "key"), holds, words.And(nodes)),
+	return []Problem{{keysAlone.of("", ""), Warn, fmt.Sprintf("%s exist on one %s only: %s.", words.Plural(keys, "key"), holds, words.And(nodes)),
 		"Copy them to a second node, or include them in a backup of that HSM. Unreachable nodes and closed slots are not included.", KeyFilter{Show: ShowAlone}.Path("/coverage"), "Show keys"}}
 }
 
@@ -261,7 +262,7 @@ func (v *Situation) alone() []AloneOnNode {
 func (v *Situation) nodeProblems() []Problem {
 	var list []Problem
 	if older := v.State.Older(); len(older) > 0 {
-		list = append(list, Problem{Warn, fmt.Sprintf("The cluster is being upgraded: %s still %s an older version.", words.And(older), map[bool]string{true: "runs", false: "run"}[len(older) == 1]),
+		list = append(list, Problem{upgrading.of("", ""), Warn, fmt.Sprintf("The cluster is being upgraded: %s still %s an older version.", words.And(older), map[bool]string{true: "runs", false: "run"}[len(older) == 1]),
 			"Everything works as before. New functions become available once every node runs the new version. Until then, nodes can go back to the older one.", "/cluster", "Show nodes"})
 	}
 	for _, name := range v.Silent() {
@@ -276,18 +277,18 @@ func (v *Situation) nodeProblems() []Problem {
 		if slices.Contains(v.Status.Voters, name) && v.Status.Quorum {
 			remedy += " " + v.Votes().String()
 		}
-		list = append(list, Problem{Warn, text, remedy, "/cluster", "Show nodes"})
+		list = append(list, Problem{nodeOffline.of(name, ""), Warn, text, remedy, "/cluster", "Show nodes"})
 	}
 	for _, name := range v.Names() {
 		if v.Seen[name].Answers && v.Seen[name].Health.DiskFull {
-			list = append(list, Problem{Bad, fmt.Sprintf("The disk of node %s is full.", name),
+			list = append(list, Problem{diskFull.of(name, ""), Bad, fmt.Sprintf("The disk of node %s is full.", name),
 				"It cannot send or receive keys and gets no updates from the cluster. Free some space on the disk with its data_dir. The node then continues automatically.", "/cluster", "Show nodes"})
 		}
 		c := v.Seen[name].Clock
 		if !c.Past(v.ClockLimit) || !v.Seen[name].Answers {
 			continue
 		}
-		list = append(list, Problem{Warn, words.Sentence(c.Of(name, v.Node)),
+		list = append(list, Problem{clockDiffers.of(name, ""), Warn, words.Sentence(c.Of(name, v.Node)),
 			"With this difference no node can join, and if it reaches five minutes, no keys are copied between the two nodes. Use the same time source on all nodes.", "/cluster", "Show nodes"})
 	}
 	return list
@@ -316,7 +317,7 @@ func (v *Situation) lockProblems() []Problem {
 			}
 		}
 		if len(nodes) > 0 {
-			list = append(list, Problem{Warn, fmt.Sprintf("Too many wrong passwords for the account %s: it is locked on %s.", name, words.And(nodes)),
+			list = append(list, Problem{accountLocked.of("", name), Warn, fmt.Sprintf("Too many wrong passwords for the account %s: it is locked on %s.", name, words.And(nodes)),
 				"Ask the person whether the attempts were theirs. The lock ends automatically after an hour, or when a security officer unlocks the account.", paths.Login(name), "Show " + name})
 		}
 	}

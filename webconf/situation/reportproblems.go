@@ -38,7 +38,7 @@ func (v *Situation) reportProblems() []Problem {
 		}
 		for _, label := range slices.Sorted(maps.Keys(seen.Health.Unlisted)) {
 			n := seen.Health.Unlisted[label]
-			list = append(list, Problem{Bad, fmt.Sprintf("%s of slot %s on %s %s not listed: the slot holds more than the maximum of %d.", words.Plural(n, "key"), label, name, words.Are(n), len(v.State.Keys[label][name].Keys)),
+			list = append(list, Problem{keysUnlisted.of(name, label), Bad, fmt.Sprintf("%s of slot %s on %s %s not listed: the slot holds more than the maximum of %d.", words.Plural(n, "key"), label, name, words.Are(n), len(v.State.Keys[label][name].Keys)),
 				"They are not shown and not copied to other nodes. Delete keys that are no longer needed, or create new keys in another slot.", v.PageOn(name, "/slots"), "Show slots"})
 		}
 	}
@@ -57,7 +57,7 @@ func (v *Situation) overdue(name, what, cause string, late []acts.Overdue) Probl
 		}
 	}
 	slots := map[bool]string{true: "slot ", false: "slots "}[len(names) == 1] + some(names)
-	p := Problem{Severity: Bad, Path: v.PageOn(name, "/slots"), Action: "Show slots"}
+	p := Problem{Identity: reportOverdue.of(name, ""), Severity: Bad, Path: v.PageOn(name, "/slots"), Action: "Show slots"}
 	switch what {
 	case acts.DueKeys:
 		p.Text = fmt.Sprintf("The keys of %s on %s cannot be listed", slots, name)

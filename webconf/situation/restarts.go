@@ -24,7 +24,7 @@ func (v *Situation) stoppedRestarts() []Problem {
 			nodes[h] = append(nodes[h], node)
 		}
 		for _, h := range holds {
-			list = append(list, Problem{Warn, fmt.Sprintf("The restart of application %s on %s is postponed, because %s", name, words.And(nodes[h]), words.Stopped(h.Cause)),
+			list = append(list, Problem{restartPostponed.of("", name), Warn, fmt.Sprintf("The restart of application %s on %s is postponed, because %s", name, words.And(nodes[h]), words.Stopped(h.Cause)),
 				fmt.Sprintf("During this time it may not see new keys, certificates or codes. %s To restart it anyway, use its page or \"keyferry apps restart %s\" on the node.", h.Remedy, name),
 				paths.Application(name), "Show application"})
 		}

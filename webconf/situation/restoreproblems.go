@@ -35,6 +35,6 @@ func (v *Situation) restoreProblems() []Problem {
 	if l.Item(cluster.ItemKeys).State == checklist.Open {
 		severity = Bad
 	}
-	return []Problem{{severity, fmt.Sprintf("The restore is not finished: %s of its checklist %s open.", words.Plural(l.Open, "item"), words.Are(l.Open)),
+	return []Problem{{restoreUnfinished.of("", ""), severity, fmt.Sprintf("The restore is not finished: %s of its checklist %s open.", words.Plural(l.Open, "item"), words.Are(l.Open)),
 		strings.Join(left, " "), paths.Checklist, "Open checklist"}}
 }

@@ -75,7 +75,7 @@ func (v *Situation) slotProblems() []Problem {
 	for _, s := range v.allSeats() {
 		switch {
 		case s.State == cluster.Active && s.CodeRefused:
-			list = append(list, Problem{Bad, fmt.Sprintf("Slot %s will stay closed on %s after the next restart: its token rejects the stored code.", s.Label, s.Node),
+			list = append(list, Problem{codeRefused.of(s.Node, s.Label), Bad, fmt.Sprintf("Slot %s will stay closed on %s after the next restart: its token rejects the stored code.", s.Label, s.Node),
 				"Another program has changed the code. The slot works until the next restart. Enter the current code, so that the node can replace it.", v.PageOn(s.Node, paths.Slot(s.Label)) + "#mend", "Enter code"})
 		case s.State == cluster.Active:
 		case s.waits() && s.ClosedBy != "":
@@ -91,12 +91,7 @@ func (v *Situation) slotProblems() []Problem {
 		}
 	}
 	for _, why := range slices.SortedFunc(maps.Keys(broken), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
-		labels, name, path := broken[why], why[0], "/slots"
-		text := fmt.Sprintf("Slots %s are not working on %s: %s", some(labels), name, why[1])
-		if len(labels) == 1 {
-			text, path = fmt.Sprintf("Slot %s is not working on %s: %s", labels[0], name, why[1]), paths.Slot(labels[0])
-		}
-		list = append(list, Problem{Bad, text, fmt.Sprintf("Applications on %s cannot use these keys until the problem is fixed. If a token is permanently lost, remove its slot from the node on the slot’s page.", name), v.PageOn(name, path), "Show slot"})
+		list = append(list, v.broken(why[0], broken[why], why[1]))
 	}
 	for _, c := range []struct {
 		seats     []seatOf
@@ -111,11 +106,33 @@ func (v *Situation) slotProblems() []Problem {
 		if len(c.seats) == 0 {
 			continue
 		}
-		p, several := v.closed(c.seats, c.awaited)
-		p.Severity, p.Remedy = c.severity, map[bool]string{false: c.one, true: c.many}[several]+v.held(c.seats)
+		say := func(seats []seatOf) Problem {
+			p, several := v.closed(seats, c.awaited)
+			p.Severity, p.Remedy = c.severity, map[bool]string{false: c.one, true: c.many}[several]+v.held(seats)
+			return p
+		}
+		var parts []Problem
+		for _, s := range c.seats {
+			parts = append(parts, say([]seatOf{s}))
+		}
+		p := say(c.seats)
+		p.Identity = ofAll(parts)
 		list = append(list, p)
 	}
 	return list
+}
+
+// broken names the slots that do not work on a node for one reason.
+func (v *Situation) broken(node string, labels []string, reason string) Problem {
+	remedy := fmt.Sprintf("Applications on %s cannot use these keys until the problem is fixed. If a token is permanently lost, remove its slot from the node on the slot’s page.", node)
+	var parts []Problem
+	for _, label := range labels {
+		parts = append(parts, Problem{slotBroken.of(node, label), Bad, fmt.Sprintf("Slot %s is not working on %s: %s", label, node, reason), remedy, v.PageOn(node, paths.Slot(label)), "Show slot"})
+	}
+	if len(parts) == 1 {
+		return parts[0]
+	}
+	return Problem{ofAll(parts), Bad, fmt.Sprintf("Slots %s are not working on %s: %s", some(labels), node, reason), remedy, v.PageOn(node, "/slots"), "Show slot"}
 }
 
 // closed names slots that people can open, and the nodes where they are closed.
@@ -128,7 +145,7 @@ func (v *Situation) closed(seats []seatOf, awaited string) (p Problem, several b
 		}
 		nodes[s.Label] = append(nodes[s.Label], s.Node)
 	}
-	p = Problem{Path: "/activate", Action: "Activate"}
+	p = Problem{Identity: slotClosed.of(seats[0].Node, seats[0].Label), Path: "/activate", Action: "Activate"}
 	if len(labels) > 1 {
 		var where []string
 		for _, label := range labels {

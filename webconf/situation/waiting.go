@@ -24,7 +24,7 @@ func (v *Situation) WaitingProblems() []Problem {
 		}
 	}
 	if keys > 0 {
-		list = append(list, Problem{Warn, fmt.Sprintf("%s in %s %s waiting to be released.", words.Plural(keys, "key"), slotWords(slots), words.Are(keys)),
+		list = append(list, Problem{keysUnreleased.of("", ""), Warn, fmt.Sprintf("%s in %s %s waiting to be released.", words.Plural(keys, "key"), slotWords(slots), words.Are(keys)),
 			"A crypto officer must release these keys before they are copied.", paths.Waiting, "Show keys"})
 	}
 	slots, keys = nil, 0
@@ -34,7 +34,7 @@ func (v *Situation) WaitingProblems() []Problem {
 		}
 	}
 	if keys > 0 {
-		list = append(list, Problem{Warn, fmt.Sprintf("%s in %s %s removed on a node, and %s still on others.", words.Plural(keys, "key"), slotWords(slots), map[bool]string{true: "was", false: "were"}[keys == 1], words.Are(keys)),
+		list = append(list, Problem{keysRemoved.of("", ""), Warn, fmt.Sprintf("%s in %s %s removed on a node, and %s still on others.", words.Plural(keys, "key"), slotWords(slots), map[bool]string{true: "was", false: "were"}[keys == 1], words.Are(keys)),
 			"Restore them to copy them back, or delete them everywhere.", paths.Waiting, "Show keys"})
 	}
 	return append(list, v.deletionProblems()...)
@@ -66,7 +66,7 @@ func (v *Situation) deletionProblems() []Problem {
 			}
 		}
 		if postponed > 0 {
-			list = append(list, Problem{Warn, fmt.Sprintf("%s in slot %s %s postponed: the node was offline or its slot was closed when the delay ended.", words.Plural(postponed, "deletion"), w.Slot, words.Are(postponed)),
+			list = append(list, Problem{deletionPostponed.of("", w.Slot), Warn, fmt.Sprintf("%s in slot %s %s postponed: the node was offline or its slot was closed when the delay ended.", words.Plural(postponed, "deletion"), w.Slot, words.Are(postponed)),
 				"Other nodes keep these keys and certificates until a crypto officer decides whether to keep or delete them.", paths.Waiting, "Show keys"})
 		}
 		if keys > before[0] {
@@ -77,11 +77,11 @@ func (v *Situation) deletionProblems() []Problem {
 		}
 	}
 	if gone > 0 {
-		list = append(list, Problem{Bad, fmt.Sprintf("A token has lost most of its keys at once: %s in %s.", words.Plural(gone, "key"), slotWords(lost)),
+		list = append(list, Problem{keysLost.of("", ""), Bad, fmt.Sprintf("A token has lost most of its keys at once: %s in %s.", words.Plural(gone, "key"), slotWords(lost)),
 			"Other nodes keep these keys until a crypto officer decides whether to keep or delete them.", paths.Waiting, "Show keys"})
 	}
 	if keys > 0 {
-		list = append(list, Problem{Info, fmt.Sprintf("%s in %s%s %s deleted on one node. The other nodes will delete them, too, the first %s.", words.Plural(keys, "key"), slotWords(slots), certs, map[bool]string{true: "was", false: "were"}[keys == 1], words.Relative(next, v.Now)),
+		list = append(list, Problem{deletionDue.of("", ""), Info, fmt.Sprintf("%s in %s%s %s deleted on one node. The other nodes will delete them, too, the first %s.", words.Plural(keys, "key"), slotWords(slots), certs, map[bool]string{true: "was", false: "were"}[keys == 1], words.Relative(next, v.Now)),
 			"If this was a mistake, choose to keep them. They are then copied back.", paths.Waiting, "Show keys"})
 	}
 	return list
