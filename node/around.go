@@ -49,7 +49,7 @@ func aroundModules(m *Member) modules.Around {
 // aroundBackups is what backups get of this node.
 func aroundBackups(m *Member) backups.Around {
 	cfg, id := m.node.cfg, m.Identity
-	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: cfg.Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
+	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: m.node.current().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
 		Signer: id.Signer, Certificates: id.certified, Admin: id.adminToken, AdminSecrets: id.secrets}
 }
 

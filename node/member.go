@@ -109,8 +109,9 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Modules = modules.New(m.host, aroundModules(m))
 	m.slots = m.Slots
 	m.Keys = inventory.New(m.host, m.slots, m.Peers.Seen)
-	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: n.cfg.RestartDir, Units: n.cfg.Units,
-		Kubernetes: n.cfg.Kubernetes, Webhooks: n.cfg.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
+	current := n.current()
+	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: current.RestartDir, Units: current.Units,
+		Kubernetes: current.Kubernetes, Webhooks: current.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
 	m.Issuing = issuing.New(m.host, openSlots{m})
 	m.Issuing.Changed, m.Keys.Changed = m.Apps.KeysChanged, m.Apps.KeysChanged
 	m.Signing = signing.New(m.host, m.Slots, m.Issuing, m.Peers)
@@ -142,6 +143,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	n.mu.Lock()
 	n.member = m
 	n.mu.Unlock()
+	n.passOn() // of a reload since the parts were created
 	n.entrance.end()
 	return nil
 }

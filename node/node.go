@@ -109,6 +109,8 @@ type Node struct {
 	unsealing sync.Mutex // one try at a time
 	tries     unsealing
 
+	reloadable reloadable // locked before mu
+
 	mu       sync.Mutex
 	modules  []*hsm.Module // see running; replaced, never changed
 	member   *Member
@@ -156,6 +158,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s}, healths: map[string]modules.Health{}}
+	n.reloadable.cfg = cfg
 	n.entrance, n.registry = newEntrance(n), newRegistry(n)
 	for _, m := range cfg.Modules {
 		n.healths[m.Name] = modules.Health{Since: time.Now()}

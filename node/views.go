@@ -52,11 +52,12 @@ type RestartTargets struct {
 
 // RestartTargets says by which names applications can be restarted on this node.
 func (n *Node) RestartTargets() RestartTargets {
-	t := RestartTargets{Dir: n.cfg.RestartDir, Units: n.cfg.Units, Codes: n.cfg.CodesDir}
-	for _, k := range n.cfg.Kubernetes {
+	cfg := n.current()
+	t := RestartTargets{Dir: cfg.RestartDir, Units: cfg.Units, Codes: n.cfg.CodesDir}
+	for _, k := range cfg.Kubernetes {
 		t.Kubernetes = append(t.Kubernetes, k.Name)
 	}
-	for _, w := range n.cfg.Webhooks {
+	for _, w := range cfg.Webhooks {
 		t.Webhooks = append(t.Webhooks, w.Name)
 	}
 	return t

@@ -282,6 +282,7 @@ func apiRoutes() []route {
 func apiClusterRoutes() []route {
 	return []route{
 		{get, v1 + "/status", public, answer(apiStatus), none},
+		{post, v1 + "/reload", public, answer(apiReload), small},
 		{post, v1 + "/cluster/init", public, answerTo(apiInit), small},
 		{post, v1 + "/cluster/leave", public, answer(apiLeave), small},
 		{post, v1 + "/cluster/stay", public, answer(apiStay), small},

@@ -21,12 +21,15 @@ import (
 type Config struct {
 	Node *node.Node
 	Log  *slog.Logger // nil: no log
+
+	Reloader Reloader // nil: there is no configuration file
 }
 
 // Server serves the console and the API of one node. The caller makes the listeners.
 type Server struct {
 	node     *node.Node
 	log      *slog.Logger
+	reloader Reloader
 	views    *views
 	static   *static
 	sessions *sessionStore
@@ -57,7 +60,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("templates: %w", err)
 	}
 	s := &Server{
-		node: cfg.Node, log: cfg.Log.With("part", "webconf"), views: v, static: files,
+		node: cfg.Node, log: cfg.Log.With("part", "webconf"), reloader: cfg.Reloader, views: v, static: files,
 		sessions: newSessionStore(cfg.Node.Name()), starts: newSessionStore("start-" + cfg.Node.Name()), tries: newThrottle(), begun: newBegun(),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())

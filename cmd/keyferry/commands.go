@@ -56,6 +56,7 @@ per line.`,
 		&cobra.Group{ID: "more", Title: "More:"})
 	group(root, "node",
 		a.serveCommand(),
+		a.reloadCommand(),
 		a.initCommand(),
 		a.joinCommand(),
 		a.statusCommand(),

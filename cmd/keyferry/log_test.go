@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 )
@@ -10,10 +11,7 @@ import (
 // What strangers send may get into the log, but not without end.
 func TestLogIsBounded(t *testing.T) {
 	var b bytes.Buffer
-	log, err := newLog("info", &b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	log := newLog(slog.LevelInfo, &b)
 	long := strings.Repeat("é", 50_000)
 	log.Info(long)
 	log.Info("refused", "node", long)

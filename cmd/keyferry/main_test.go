@@ -18,7 +18,6 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -57,13 +56,9 @@ func TestMain(m *testing.M) {
 
 // serveAs is a daemon that is not quite as others.
 func serveAs(path string, change func(*node.Config)) error {
-	cfg, err := config.Read(path)
-	if err != nil {
-		return err
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	return serve(ctx, cfg, os.Stderr, change)
+	return serve(ctx, path, os.Stderr, change)
 }
 
 // holdAt stops what comes to the first of the steps in the file that stepsLeft reads, for good, and takes

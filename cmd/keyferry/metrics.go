@@ -3,15 +3,64 @@ package main
 import (
 	"crypto/sha256"
 	"crypto/subtle"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/webconf"
 )
+
+// A metricsServer listens where the configuration currently says.
+type metricsServer struct {
+	web *webconf.Server
+	log *slog.Logger
+
+	mu      sync.Mutex
+	cfg     config.Metrics
+	running *console // nil: metrics are off
+}
+
+// set applies the settings; nil turns metrics off. If the address cannot be used, the earlier settings stay.
+func (m *metricsServer) set(cfg *config.Metrics) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	before, was := m.cfg, m.running != nil
+	if was && cfg != nil && *cfg == before {
+		return nil
+	}
+	if was { // first, because the port may stay the same
+		m.running.listener.Close()
+		m.running.server.Close()
+		m.running = nil
+	}
+	if cfg == nil {
+		return nil
+	}
+	err := m.start(*cfg)
+	if err != nil && was {
+		return errors.Join(err, m.start(before))
+	}
+	return err
+}
+
+func (m *metricsServer) start(cfg config.Metrics) error {
+	c, err := listenMetrics(cfg, m.web, m.log)
+	if err != nil {
+		return err
+	}
+	m.cfg, m.running = cfg, c
+	go func() {
+		if err := c.serve(); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
+			m.log.Error("metrics are no longer served", "error", err)
+		}
+	}()
+	return nil
+}
 
 // listenMetrics serves /metrics and nothing else.
 func listenMetrics(c config.Metrics, web *webconf.Server, log *slog.Logger) (*console, error) {

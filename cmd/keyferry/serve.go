@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,14 +10,17 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/webconf"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -27,97 +31,149 @@ func (a *app) serveCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run the daemon of this node",
-		Long: `Run the daemon of this node until it gets SIGTERM or SIGINT.
+		Long: `Run the daemon of this node until it gets SIGTERM or SIGINT. SIGHUP reloads the configuration.
 
 A new node waits until it belongs to a cluster. To set it up in a browser, get a one-time code
 with "keyferry first-code". Or run "keyferry init" on the first node, and "keyferry join" on all
 others.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cfg, err := config.Read(path)
-			if err != nil {
-				return err
-			}
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
-			return serve(ctx, cfg, a.err)
+			return serve(ctx, path, a.err)
 		},
 	}
 	c.Flags().StringVar(&path, "config", config.DefaultPath, "`file` with the configuration")
 	return c
 }
 
+// A daemon is a node with its listeners.
+type daemon struct {
+	path    string // of the configuration file
+	log     *slog.Logger
+	level   slog.LevelVar
+	systemd systemd
+	node    *node.Node
+	web     *webconf.Server
+	metrics *metricsServer
+
+	reloading sync.Mutex  // held while settings or the status for systemd change
+	cfg       config.File // in effect
+}
+
 // serve runs a daemon until ctx ends. It starts what others need first, and stops in the reverse order:
 // first nobody new is let in, then the node ends its work, last its modules. Tests change what the node is told.
-func serve(ctx context.Context, cfg config.File, logTo io.Writer, tests ...func(*node.Config)) error {
-	log, err := newLog(cfg.LogLevel, logTo)
+func serve(ctx context.Context, path string, logTo io.Writer, tests ...func(*node.Config)) error {
+	hangup := make(chan os.Signal, 1)
+	signal.Notify(hangup, syscall.SIGHUP) // one that arrives during the start waits
+	defer signal.Stop(hangup)
+	cfg, err := config.Read(path)
 	if err != nil {
 		return err
 	}
+	level, err := logLevel(cfg.LogLevel)
+	if err != nil {
+		return err
+	}
+	d := &daemon{path: path, cfg: cfg}
+	d.level.Set(level)
+	d.log = newLog(&d.level, logTo)
+	d.systemd = findSystemd(d.log)
 	if err := harden(); err != nil {
 		return err
 	}
 	// 1. The node: its store, its modules and, if it is a member, its part in the cluster.
 	nc := cfg.Node(version())
-	nc.Log = log
+	nc.Log = d.log
 	if err := hsm.LockMemory(); err != nil && hsm.Swaps() {
-		log.Warn("codes in memory can be written to the swap space of this machine", "error", err)
+		d.log.Warn("codes in memory can be written to the swap space of this machine", "error", err)
 		nc.Swappable = err.Error()
 	}
 	for _, change := range tests {
 		change(&nc)
 	}
-	n, err := node.Open(ctx, nc)
-	if err != nil {
+	if d.node, err = node.Open(ctx, nc); err != nil {
 		return err
 	}
-	defer n.Close()
-	web, err := webconf.New(webconf.Config{Node: n, Log: log})
-	if err != nil {
+	defer d.node.Close()
+	if d.web, err = webconf.New(webconf.Config{Node: d.node, Log: d.log, Reloader: d}); err != nil {
 		return err
 	}
-	// 2. The Unix socket, by which a new node is made a member.
+	d.configure()
+	return d.listen(ctx, hangup)
+}
+
+// listen answers until ctx ends or a listener fails.
+func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
+	cfg, failed := d.cfg, make(chan error, 2)
+	// 2. The Unix socket, by which a new node is made a member, and the metrics.
 	socket, err := listenUnix(cfg.Socket)
 	if err != nil {
 		return err
 	}
-	failed := make(chan error, 3)
-	api := &http.Server{Handler: web.API(), ConnContext: webconf.ConnContext, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
-	api.RegisterOnShutdown(web.EndStreams)
+	defer socket.Close()
+	d.metrics = &metricsServer{web: d.web, log: d.log}
+	if err := d.metrics.set(cfg.Metrics); err != nil {
+		return err
+	}
+	defer d.metrics.set(nil)
+	api := &http.Server{Handler: d.web.API(), ConnContext: webconf.ConnContext, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)}
+	api.RegisterOnShutdown(d.web.EndStreams)
 	go func() { failed <- api.Serve(socket) }()
 	defer shutDown(api)
-	log.Info("keyferry is running", "node", n.Name(), "version", n.Version(), "socket", cfg.Socket)
-	if cfg.Metrics != nil {
-		metrics, err := listenMetrics(*cfg.Metrics, web, log)
-		if err != nil {
+	d.log.Info("keyferry is running", "node", d.node.Name(), "version", d.node.Version(), "socket", cfg.Socket)
+	unsealed := d.node.Unsealed()
+	select {
+	case <-unsealed: // it is ready when WebConf is
+	default:
+		d.started()
+	}
+	for {
+		select {
+		case <-unsealed: // 3. WebConf, once there is a certificate to show. A sealed node has none.
+			unsealed = nil
+			console, err := listenConsole(cfg.WebConf.Listen, d.web)
+			if err != nil {
+				return err
+			}
+			console.server.RegisterOnShutdown(d.web.EndStreams) // it is shut down first
+			go func() { failed <- console.serve() }()
+			defer shutDown(console.server)
+			d.log.Info("WebConf is open", "url", cfg.WebConf.URL)
+			d.started()
+		case <-hangup:
+			d.Reload(ctx, cluster.Actor{Kind: cluster.ByConsole, Name: "SIGHUP"}) // which logs its result
+		case err := <-failed:
 			return err
+		case <-ctx.Done():
+			d.log.Info("stopping")
+			d.systemd.stopping()
+			return nil
 		}
-		go func() { failed <- metrics.serve() }()
-		defer shutDown(metrics.server)
 	}
-	// 3. WebConf, once there is a certificate to show. A sealed node has none: it is sealed, too.
-	select {
-	case <-n.Unsealed():
-	case err := <-failed:
-		return err
-	case <-ctx.Done():
-		return nil
+}
+
+// started tells systemd that the daemon answers, after any reload that is under way.
+func (d *daemon) started() {
+	d.reloading.Lock()
+	defer d.reloading.Unlock()
+	d.ready()
+}
+
+// ready tells systemd that the daemon answers, and what it waits for. It does not claim that all is well: "keyferry status" knows that.
+// The caller holds d.reloading.
+func (d *daemon) ready() {
+	status := "WebConf is at " + d.cfg.WebConf.URL + `. For problems, run "keyferry status".`
+	if _, err := d.node.Member(); errors.Is(err, nodekey.ErrSealed) {
+		status = `Sealed: run "keyferry unseal".`
 	}
-	console, err := listenConsole(cfg.WebConf.Listen, web)
-	if err != nil {
-		return err
+	switch r := d.node.LastReload(); {
+	case r.Error != "":
+		status += " The last reload changed nothing: " + acts.Line(r.Error)
+	case !r.Time.IsZero():
+		status += " Reloaded. " + reloadWords(r)
 	}
-	console.server.RegisterOnShutdown(web.EndStreams) // it is shut down first
-	go func() { failed <- console.serve() }()
-	defer shutDown(console.server)
-	log.Info("WebConf is open", "url", cfg.WebConf.URL)
-	select {
-	case err := <-failed:
-		return err
-	case <-ctx.Done():
-		log.Info("stopping")
-		return nil
-	}
+	d.systemd.ready(status)
 }
 
 type console struct {
@@ -150,68 +206,6 @@ func shutDown(s *http.Server) {
 	}
 }
 
-// listenUnix takes the socket over from a daemon that has ended; one that runs keeps it.
-func listenUnix(path string) (net.Listener, error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return nil, fmt.Errorf("socket: %w", err)
-	}
-	short, done, err := shortPath(path)
-	if err != nil {
-		return nil, err
-	}
-	defer done()
-	if c, err := net.Dial("unix", short); err == nil {
-		c.Close()
-		return nil, fmt.Errorf("another daemon is using the socket %s", path)
-	}
-	ln, err := makeSocket(path)
-	if err != nil {
-		return nil, fmt.Errorf("socket: %w", err)
-	}
-	return ln, nil
-}
-
-// makeSocket makes a socket for its owner and group. It gets its permissions where nobody else comes, and its place then: a umask
-// would also be that of the node, which is at work already, and of the workers that it starts.
-func makeSocket(path string) (net.Listener, error) {
-	private, err := os.MkdirTemp(filepath.Dir(path), ".socket-*")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(private)
-	made := filepath.Join(private, "s")
-	short, done, err := shortPath(made)
-	if err != nil {
-		return nil, err
-	}
-	defer done()
-	ln, err := net.Listen("unix", short)
-	if err != nil {
-		return nil, err
-	}
-	ln.(*net.UnixListener).SetUnlinkOnClose(false) // it has another path by then
-	if err = os.Chmod(made, 0o660); err == nil {
-		err = os.Rename(made, path)
-	}
-	if err != nil {
-		ln.Close()
-		return nil, err
-	}
-	return ln, nil
-}
-
-// shortPath gives a socket a name that fits into sockaddr_un (108 bytes), however deep it lies.
-func shortPath(path string) (short string, done func(), err error) {
-	if len(path) < 100 {
-		return path, func() {}, nil
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return "", nil, fmt.Errorf("socket: %w", err)
-	}
-	return fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(path)), func() { dir.Close() }, nil
-}
-
 // harden keeps the codes in this process's memory out of core files and other users' debuggers.
 func harden() error {
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
@@ -223,14 +217,8 @@ func harden() error {
 	return nil
 }
 
-func newLog(level string, to io.Writer) (*slog.Logger, error) {
-	var l slog.Level
-	if level != "" {
-		if err := l.UnmarshalText([]byte(level)); err != nil {
-			return nil, fmt.Errorf("log_level must be debug, info, warn or error, not %q", level)
-		}
-	}
-	return slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: l, ReplaceAttr: bounded})), nil
+func newLog(level slog.Leveler, to io.Writer) *slog.Logger {
+	return slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level, ReplaceAttr: bounded}))
 }
 
 // mostLogged is how many bytes of one value are logged. The longest that says something is the trace of a panic.

@@ -24,11 +24,11 @@ type File struct {
 	Name       string   `toml:"name" comment:"unique in the cluster: a-z, digits and hyphens"`
 	DataDir    string   `toml:"data_dir" comment:"directory for the data of this node"`
 	Socket     string   `toml:"socket" comment:"Unix socket for the command line"`
-	RestartDir string   `toml:"restart_dir,omitempty" comment:"commands that restart applications; only root may be able to write here"`
-	Units      []string `toml:"restart_units,omitempty" comment:"systemd units that Keyferry may restart, such as wildfly.service"`
+	RestartDir string   `toml:"restart_dir,omitempty" reload:"true" comment:"commands that restart applications; only root may be able to write here"`
+	Units      []string `toml:"restart_units,omitempty" reload:"true" comment:"systemd units that Keyferry may restart, such as wildfly.service"`
 	CodesDir   string   `toml:"codes_dir,omitempty" comment:"files with codes for applications; on a tmpfs or ramfs, used by this node only"`
 	ClockLimit string   `toml:"clock_limit,omitempty" comment:"how far clocks may differ before no certificates are issued, from 1s to 5m; default 30s"`
-	LogLevel   string   `toml:"log_level,omitempty" comment:"debug, info, warn or error"`
+	LogLevel   string   `toml:"log_level,omitempty" reload:"true" comment:"debug, info, warn or error"`
 
 	Peer struct {
 		Listen  string `toml:"listen" comment:"host:port to listen on for other nodes"`
@@ -40,12 +40,12 @@ type File struct {
 		TPM            string `toml:"tpm,omitempty" comment:"TPM 2.0 that can protect the node key, usually /dev/tpmrm0"`
 	} `toml:"seal,omitempty"`
 	Syslog      *Syslog      `toml:"syslog,omitempty" comment:"syslog server for entries of the audit log"`
-	Metrics     *Metrics     `toml:"metrics,omitempty" comment:"metrics for Prometheus; off if missing"`
+	Metrics     *Metrics     `toml:"metrics,omitempty" reload:"true" comment:"metrics for Prometheus; off if missing"`
 	Modules     []Module     `toml:"module"`
 	Libraries   []Library    `toml:"library,omitempty"`
-	Kubernetes  []Kubernetes `toml:"kubernetes,omitempty"`
-	Webhooks    []Webhook    `toml:"webhook,omitempty"`
-	Backups     []Backup     `toml:"backup,omitempty"`
+	Kubernetes  []Kubernetes `toml:"kubernetes,omitempty" reload:"true"`
+	Webhooks    []Webhook    `toml:"webhook,omitempty" reload:"true"`
+	Backups     []Backup     `toml:"backup,omitempty" reload:"true"`
 	AdminModule string       `toml:"admin_module,omitempty" comment:"name of the module with the node's identity; default: the first one"`
 }
 

@@ -82,6 +82,20 @@ func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 	return a
 }
 
+// SetTargets takes RestartDir, Units, Kubernetes and Webhooks from cfg. A restart that is under way continues.
+func (a *Apps) SetTargets(cfg Config) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.cfg.RestartDir, a.cfg.Units, a.cfg.Kubernetes, a.cfg.Webhooks = cfg.RestartDir, cfg.Units, cfg.Kubernetes, cfg.Webhooks
+}
+
+// targets is the configuration for the settings that SetTargets changes.
+func (a *Apps) targets() Config {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.cfg
+}
+
 // Restarts carries out the restarts that are due.
 func (a *Apps) Restarts(ctx context.Context) { a.runner.loop(ctx) }
 

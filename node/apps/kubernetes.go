@@ -65,11 +65,12 @@ func (a *Apps) rollOut(ctx context.Context, target string) error {
 func (a *Apps) workload(target string) (*workload, error) {
 	name, rest, _ := strings.Cut(target, ":")
 	parts := strings.Split(rest, "/")
-	i := slices.IndexFunc(a.cfg.Kubernetes, func(k KubernetesConfig) bool { return k.Name == name })
+	list := a.targets().Kubernetes
+	i := slices.IndexFunc(list, func(k KubernetesConfig) bool { return k.Name == name })
 	if i < 0 || len(parts) != 3 {
 		return nil, fmt.Errorf("the configuration of node %s has no [[kubernetes]] %q", a.h.Name(), name)
 	}
-	cfg := a.cfg.Kubernetes[i]
+	cfg := list[i]
 	token, err := os.ReadFile(cfg.TokenFile)
 	if err != nil {
 		return nil, fmt.Errorf("the token for Kubernetes %s: %w", name, err)

@@ -56,7 +56,7 @@ func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) er
 	case cluster.RestartCommand:
 		return a.runCommand(ctx, app)
 	case cluster.RestartSystemd:
-		if !slices.Contains(a.cfg.Units, app.Restart.Target) {
+		if !slices.Contains(a.targets().Units, app.Restart.Target) {
 			return fmt.Errorf("node %s may not restart unit %s: root has to add it to restart_units in the configuration there", a.h.Name(), app.Restart.Target)
 		}
 		return restartUnit(ctx, app.Restart.Target)
@@ -71,7 +71,7 @@ func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) er
 // runCommand runs a file that root has put into the node's restart directory. A browser never says what is
 // executed: it names one of these files.
 func (a *Apps) runCommand(ctx context.Context, app cluster.App) error {
-	dir := a.cfg.RestartDir
+	dir := a.targets().RestartDir
 	if dir == "" {
 		return fmt.Errorf("the configuration of node %s has no restart directory (restart_dir)", a.h.Name())
 	}

@@ -33,11 +33,12 @@ type webhookCall struct {
 // callWebhook asks another program to restart an application.
 func (a *Apps) callWebhook(ctx context.Context, app cluster.App, reason string) error {
 	name := app.Restart.Target
-	i := slices.IndexFunc(a.cfg.Webhooks, func(w WebhookConfig) bool { return w.Name == name })
+	list := a.targets().Webhooks
+	i := slices.IndexFunc(list, func(w WebhookConfig) bool { return w.Name == name })
 	if i < 0 {
 		return fmt.Errorf("the configuration of node %s has no [[webhook]] %q", a.h.Name(), name)
 	}
-	cfg := a.cfg.Webhooks[i]
+	cfg := list[i]
 	client, err := outward(cfg.CAFile)
 	if err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)

@@ -29,7 +29,7 @@ import (
 type Backups struct {
 	h       *acts.Host
 	around  Around
-	targets []*target
+	targets atomic.Pointer[[]*target] // replaced under mu, never changed
 
 	making  sync.Mutex    // one backup at a time
 	created time.Time     // of the last one; guarded by making
@@ -72,27 +72,6 @@ type Keys interface {
 	BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg.Header, receivers []coverage.Receiver, content *syncpkg.Content) (*hsm.Export, error)
 }
 
-// A target is a Target while the node runs.
-type target struct {
-	Name string
-	Place
-	otherMachine bool // see Target
-	loopback     bool // see Target.onLoopback
-	retired      bool // it is the built-in one, which has backups and gets no more
-
-	busy      sync.Mutex      // held while something is written there: a network disk may never answer
-	surveying sync.Mutex      // held while its files are compared with the catalog
-	listing   atomic.Bool     // see look
-	skipped   map[string]bool // files that surveys do not read again
-
-	run      cluster.BackupRun // guarded by Backups.mu, as is the rest
-	pace     backedup.Pace
-	storing  bool      // Watch waits for a backup there
-	looking  bool      // or for a survey
-	asked    bool      // see Save
-	surveyed time.Time // when the last survey ended
-}
-
 const (
 	createAct = "backup.create"
 	storeMost = time.Hour        // for one target to take a backup
@@ -111,28 +90,14 @@ func New(h *acts.Host, around Around) *Backups {
 	if err := b.catalog.load(h); err != nil {
 		h.Log.Error("it is not known what the stored backups contain; they are read again", "error", err)
 	}
-	for _, t := range around.Targets {
-		place, err := t.place(h.Write)
-		if err != nil { // the configuration was checked
-			h.Log.Error("a destination for backups cannot be used", "name", t.Name, "error", err)
-			continue
-		}
-		b.targets = append(b.targets, &target{Name: t.Name, Place: place, otherMachine: t.OtherMachine, loopback: t.onLoopback()})
-	}
-	b.addBuiltIn()
-	for _, t := range b.targets {
-		_, directory := t.directory()
-		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory || t.loopback}, around.Quiet, map[string]bool{}
+	targets := b.newTargets(around.Targets)
+	for _, t := range targets {
 		if i := slices.IndexFunc(known, func(r cluster.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
 			t.run = known[i]
 		}
 	}
+	b.targets.Store(&targets)
 	return b
-}
-
-// active returns the targets that get new backups.
-func (b *Backups) active() []*target {
-	return slices.DeleteFunc(slices.Clone(b.targets), func(t *target) bool { return t.retired })
 }
 
 // Run creates a backup and stores it at each target. The error names each that failed.
@@ -197,8 +162,7 @@ func (b *Backups) storeAt(ctx context.Context, t *target, made made) error {
 		return err
 	}
 	r.Target, r.Read, r.Local = t.Name, b.h.Now(), true // until the survey has found out
-	b.catalog.put(r)
-	if b.survey(ctx, t) { // nothing is deleted in favor of a backup that is no longer there
+	if b.record(t, r) && b.survey(ctx, t) {             // nothing is deleted in favor of a backup that is no longer there
 		b.tidy(t)
 	}
 	b.ended(t, r, nil)
@@ -260,11 +224,15 @@ func (b *Backups) change(t *target, change func(*cluster.BackupRun)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := t.run
-	if change(&t.run); t.run == before {
-		return
+	if change(&t.run); t.run != before {
+		b.storeRuns()
 	}
+}
+
+// storeRuns stores the runs of all targets. The caller holds b.mu.
+func (b *Backups) storeRuns() {
 	var runs []cluster.BackupRun
-	for _, t := range b.targets {
+	for _, t := range b.all() {
 		runs = append(runs, t.run)
 	}
 	if err := b.h.Store.Put(store.Backups, store.Single, runs); err != nil {

@@ -79,10 +79,7 @@ func (b *Backups) ask(asked map[*target]bool) (ended bool) {
 	for _, t := range b.active() {
 		if !asked[t] && !t.storing {
 			asked[t], t.asked = true, true
-			select {
-			case b.wake <- struct{}{}:
-			default:
-			}
+			b.wakeUp()
 		}
 		ended = ended && !t.asked && !t.storing
 	}
@@ -111,7 +108,7 @@ func (b *Backups) hurryIfOpened(s *cluster.State) {
 	for label, slot := range s.Slots {
 		if seat := slot.Seats[b.h.Name()]; seat.State == cluster.Active && seat.Mode != cluster.Generated {
 			if opened[label] = seat.Opened; !seat.Opened.Equal(b.opened[label]) {
-				for _, t := range b.targets {
+				for _, t := range b.all() {
 					t.pace.Hurry()
 				}
 			}

@@ -19,22 +19,6 @@ const builtIn = "local"
 
 func (b *Backups) builtInPath() string { return filepath.Join(b.around.Dir, "backups") }
 
-// addBuiltIn adds that destination. Once there are others, it stays as long as it has files: one may be the only backup of a key.
-func (b *Backups) addBuiltIn() {
-	path, retired := b.builtInPath(), len(b.targets) > 0
-	if retired {
-		if files, _ := os.ReadDir(path); len(files) == 0 || slices.ContainsFunc(b.targets, func(t *target) bool {
-			d, _ := t.directory()
-			return t.Name == builtIn || d.Path == path
-		}) {
-			return
-		}
-	} else if err := os.MkdirAll(path, 0o700); err != nil {
-		b.h.Log.Error("the directory for backups cannot be created", "error", err)
-	}
-	b.targets = append(b.targets, &target{Name: builtIn, Place: inDirectory{Directory{Path: path, Write: b.h.Write}}, retired: retired})
-}
-
 // checkRoom keeps backups in the data directory from filling the disk that the log of the cluster is on.
 func (b *Backups) checkRoom(t *target, size int64) error {
 	if d, _ := t.directory(); d.Path == b.builtInPath() && keysync.CheckRoom(b.around.Dir, keysync.DiskReserve+uint64(size)) != nil {
@@ -65,10 +49,10 @@ func (t Target) onLoopback() bool {
 func (t *target) elsewhere(dataDir string) bool {
 	d, is := t.directory()
 	if !is {
-		return t.otherMachine || !t.loopback
+		return t.OtherMachine || !t.onLoopback()
 	}
 	var fs unix.Statfs_t
-	return unix.Statfs(d.Path, &fs) == nil && (t.otherMachine || slices.Contains(networkFileSystems, uint32(fs.Type))) && !d.SameDisk(dataDir)
+	return unix.Statfs(d.Path, &fs) == nil && (t.OtherMachine || slices.Contains(networkFileSystems, uint32(fs.Type))) && !d.SameDisk(dataDir)
 }
 
 // SameDisk reports whether the directory is on the disk of another one: then both are lost together.

@@ -32,7 +32,7 @@ func (b *Backups) verified() backedup.Catalog {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.catalog.get().Where(func(r backedup.Record) bool {
-		return slices.ContainsFunc(b.targets, func(t *target) bool { return t.Name == r.Target && t.run.Unlisted == "" })
+		return slices.ContainsFunc(b.all(), func(t *target) bool { return t.Name == r.Target && t.run.Unlisted == "" && !t.unseen })
 	})
 }
 
@@ -71,7 +71,7 @@ func (b *Backups) news(s *cluster.State) (news []cluster.Command) {
 	for i := range runs {
 		s.Spare(&runs[i])
 	}
-	if s.Backup.Code.Digest() == "" && len(b.around.Targets) == 0 {
+	if s.Backup.Code.Digest() == "" && b.all()[0].builtIn {
 		runs = nil // the built-in destination begins with the recovery code
 	}
 	if !slices.Equal(runs, s.Backup.Runs[me]) {

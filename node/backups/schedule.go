@@ -89,6 +89,11 @@ func (b *Backups) finish(running *bool) {
 	b.mu.Lock()
 	*running = false
 	b.mu.Unlock()
+	b.wakeUp()
+}
+
+// wakeUp has Watch look again.
+func (b *Backups) wakeUp() {
 	select {
 	case b.wake <- struct{}{}:
 	default:

@@ -35,9 +35,10 @@ const listMost = 20 * time.Second
 func (b *Backups) List(ctx context.Context) ([]Stored, error) {
 	ctx, cancel := context.WithTimeout(ctx, listMost)
 	defer cancel()
-	found := make([][]Stored, len(b.targets))
+	targets := b.all()
+	found := make([][]Stored, len(targets))
 	var all sync.WaitGroup
-	for i, t := range b.targets {
+	for i, t := range targets {
 		all.Go(func() {
 			files, err := t.list(ctx)
 			if err != nil {
@@ -113,7 +114,7 @@ func within(ctx context.Context, p Place, f func() error) error {
 // named finds a destination of this node.
 func (b *Backups) named(name string) (*target, error) {
 	var names []string
-	for _, t := range b.targets {
+	for _, t := range b.all() {
 		if t.Name == name {
 			return t, nil
 		}

@@ -30,7 +30,7 @@ func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) (next
 	next = lookEvery
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, t := range b.targets {
+	for _, t := range b.all() {
 		every := surveyFar
 		if _, near := t.directory(); near || t.run.Unlisted != "" {
 			every = surveyNear
@@ -68,7 +68,7 @@ func (b *Backups) survey(ctx context.Context, t *target) bool {
 		if r.Unlisted != "" {
 			t.pace.Retry()
 		}
-		r.Unlisted, r.Local = "", local
+		r.Unlisted, r.Local, t.unseen = "", local, false
 	})
 	return err == nil
 }

@@ -52,7 +52,7 @@ const (
 // Test tries the destination with this name, or each one if name is empty. The results say what is wrong with them: the error only
 // says why there was no test.
 func (b *Backups) Test(ctx context.Context, actor cluster.Actor, name string) ([]Trial, error) {
-	targets := b.targets
+	targets := b.all()
 	if name != "" {
 		t, err := b.named(name)
 		if err != nil {

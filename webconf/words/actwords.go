@@ -118,6 +118,7 @@ var actWords = map[string]string{
 	"session.refused":   "Login refused",
 	"account.locked":    "Account locked",
 	"slot.code-differs": "Code of a token changed by another program",
+	"node.configure":    "Configuration reloaded",
 	"node.protect":      "Protection of stored codes changed",
 	"node.unseal":       "Node key unsealed",
 	"slot.rotate":       "Generated code replaced",

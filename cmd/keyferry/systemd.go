@@ -1,0 +1,53 @@
+package main
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A systemd is the service manager that started the daemon, if one did. The protocol is that of sd_notify(3). go-systemd's client is of
+// no use here: it needs the socket in the environment, where child processes would find it.
+type systemd struct {
+	socket string
+	log    *slog.Logger
+}
+
+// findSystemd must run before any child process starts.
+func findSystemd(log *slog.Logger) systemd {
+	defer os.Unsetenv("NOTIFY_SOCKET")
+	return systemd{os.Getenv("NOTIFY_SOCKET"), log}
+}
+
+// ready says that the daemon has started or reloaded. "systemctl status" shows the status.
+func (s systemd) ready(status string) {
+	s.notify("READY=1\nSTATUS=" + strings.Join(strings.Fields(status), " "))
+}
+
+func (s systemd) reloading() {
+	var now unix.Timespec
+	unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // cannot fail for this clock
+	s.notify(fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d", now.Nano()/1000))
+}
+
+func (s systemd) stopping() { s.notify("STOPPING=1\nSTATUS=Stopping") }
+
+func (s systemd) notify(state string) {
+	if s.socket == "" {
+		return
+	}
+	conn, err := net.Dial("unixgram", s.socket)
+	if err == nil {
+		defer conn.Close()
+		conn.SetWriteDeadline(time.Now().Add(5 * time.Second))
+		_, err = conn.Write([]byte(state))
+	}
+	if err != nil {
+		s.log.Warn("systemd cannot be notified", "error", err)
+	}
+}

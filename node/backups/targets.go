@@ -1,0 +1,109 @@
+package backups
+
+import (
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+)
+
+// A target is a Target while the node runs.
+type target struct {
+	Target
+	Place
+	builtIn bool
+	retired bool // it is the built-in one, which has backups and gets no more
+
+	busy      sync.Mutex      // held while something is written there: a network disk may never answer
+	surveying sync.Mutex      // held while its files are compared with the catalog
+	listing   atomic.Bool     // see look
+	skipped   map[string]bool // files that surveys do not read again
+
+	run      cluster.BackupRun // guarded by Backups.mu, as is the rest
+	pace     backedup.Pace
+	storing  bool      // Watch waits for a backup there
+	looking  bool      // or for a survey
+	asked    bool      // see Save
+	unseen   bool      // the records under its name may be of another place, until a survey has ended
+	surveyed time.Time // when the last survey ended
+}
+
+// all returns the current targets. The caller must not change the list.
+func (b *Backups) all() []*target { return *b.targets.Load() }
+
+// active returns the targets that get new backups.
+func (b *Backups) active() []*target {
+	return slices.DeleteFunc(slices.Clone(b.all()), func(t *target) bool { return t.retired })
+}
+
+// newTargets returns the targets for these settings, with the built-in one where it is needed.
+func (b *Backups) newTargets(settings []Target) (list []*target) {
+	for _, t := range settings {
+		place, err := t.place(b.h.Write)
+		if err != nil { // the configuration was checked
+			b.h.Log.Error("a destination for backups cannot be used", "name", t.Name, "error", err)
+			continue
+		}
+		list = append(list, &target{Target: t, Place: place})
+	}
+	list = b.withBuiltIn(list)
+	for _, t := range list {
+		_, directory := t.directory()
+		t.run, t.pace.Quiet, t.skipped = cluster.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}, b.around.Quiet, map[string]bool{}
+	}
+	return list
+}
+
+// withBuiltIn adds that destination. Once there are others, it stays as long as it has files: one may be the only backup of a key.
+func (b *Backups) withBuiltIn(list []*target) []*target {
+	path, retired := b.builtInPath(), len(list) > 0
+	if retired {
+		if files, _ := os.ReadDir(path); len(files) == 0 || slices.ContainsFunc(list, func(t *target) bool { return t.Name == builtIn || t.Directory == path }) {
+			return list
+		}
+	} else if err := os.MkdirAll(path, 0o700); err != nil {
+		b.h.Log.Error("the directory for backups cannot be created", "error", err)
+	}
+	return append(list, &target{Target: Target{Name: builtIn, Directory: path}, Place: inDirectory{Directory{Path: path, Write: b.h.Write}}, builtIn: true, retired: retired})
+}
+
+// SetTargets replaces the destinations. A backup that is being stored continues. A destination at a new place has no history, even
+// under an old name, and its backups count only after they were found there.
+func (b *Backups) SetTargets(settings []Target) {
+	list := b.newTargets(settings)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	before := b.all()
+	for i, t := range list {
+		switch j := slices.IndexFunc(before, func(o *target) bool { return o.Name == t.Name && o.String() == t.String() }); {
+		case j < 0:
+			t.unseen = true
+		case before[j].Target == t.Target && before[j].retired == t.retired && before[j].builtIn == t.builtIn:
+			list[i] = before[j]
+		default: // such as other credentials, which may be the remedy for a failure
+			t.run, t.unseen = before[j].run, before[j].unseen
+			t.asked = t.run.Error != ""
+		}
+	}
+	if !slices.Equal(list, before) {
+		b.targets.Store(&list)
+		b.storeRuns()
+		b.wakeUp()
+	}
+}
+
+// record adds a stored backup to the catalog. It reports false for a target that was replaced meanwhile: its name may now be that of
+// another place.
+func (b *Backups) record(t *target, r backedup.Record) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	current := slices.Contains(b.all(), t)
+	if current {
+		b.catalog.put(r)
+	}
+	return current
+}

@@ -1,0 +1,77 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/apps"
+)
+
+// Reloaded is the result of reading the configuration file again.
+type Reloaded struct {
+	Time    time.Time `json:"time"`
+	Applied []string  `json:"applied"`         // settings that have changed
+	Restart []string  `json:"restart"`         // settings that differ in the file, and keep their values until the daemon restarts
+	Error   string    `json:"error,omitempty"` // why nothing was changed
+}
+
+// reloadable is what changes about a node's configuration while it runs.
+type reloadable struct {
+	mu   sync.Mutex
+	cfg  Config
+	last Reloaded
+}
+
+// Reconfigure takes the destinations of backups and the ways to restart applications from cfg, and ignores the rest.
+func (n *Node) Reconfigure(cfg Config) {
+	n.reloadable.mu.Lock()
+	n.reloadable.cfg = cfg
+	n.reloadable.mu.Unlock()
+	n.passOn()
+}
+
+// passOn gives the current configuration to the parts of a member.
+func (n *Node) passOn() {
+	n.reloadable.mu.Lock()
+	defer n.reloadable.mu.Unlock()
+	if m, err := n.Member(); err == nil {
+		cfg := n.reloadable.cfg
+		m.Backups.SetTargets(cfg.Backups)
+		m.Apps.SetTargets(apps.Config{RestartDir: cfg.RestartDir, Units: cfg.Units, Kubernetes: cfg.Kubernetes, Webhooks: cfg.Webhooks})
+	}
+}
+
+// current is the configuration for the settings that Reconfigure changes.
+func (n *Node) current() Config {
+	n.reloadable.mu.Lock()
+	defer n.reloadable.mu.Unlock()
+	return n.reloadable.cfg
+}
+
+// ChangeSettings runs apply, which changes these settings, as an action in the audit log. A node that is new, sealed or removed
+// cannot write to one.
+func (n *Node) ChangeSettings(ctx context.Context, actor cluster.Actor, settings []string, apply func() error) error {
+	m, err := n.Member()
+	if err != nil || m.StillMember() != nil || len(settings) == 0 {
+		return apply()
+	}
+	return m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(), Detail: strings.Join(settings, ", ")}, apply)
+}
+
+// LastReload is the result of the last reload. Its Time is zero if there was none.
+func (n *Node) LastReload() Reloaded {
+	n.reloadable.mu.Lock()
+	defer n.reloadable.mu.Unlock()
+	return n.reloadable.last
+}
+
+// SetLastReload keeps the result of a reload for the status page.
+func (n *Node) SetLastReload(r Reloaded) {
+	n.reloadable.mu.Lock()
+	defer n.reloadable.mu.Unlock()
+	n.reloadable.last = r
+}
