@@ -15,7 +15,7 @@ func TestElsewhere(t *testing.T) {
 		{SFTP: "sftp://backup@localhost/keyferry"}:          false,
 		{SFTP: "sftp://u@localhost:22", OtherMachine: true}: true, // a tunnel
 	} {
-		at := &target{Target: c.Target} // which connects to nothing
+		at := &target{Target: c} // which connects to nothing
 		if c.Directory != "" {
 			at.Place = inDirectory{Directory{Path: c.Directory}}
 		}
