@@ -7,22 +7,27 @@ export GOFLAGS := -trimpath $(GOFLAGS) # everywhere, so that the program and the
 BIN       := bin/keyferry
 DEMO_DIR  ?= demo
 PORT_BASE ?= 8440
+VERSION    = $(shell packaging/version)
 
 # What building and the demo need, and what the tests need on top of it.
-DEMO_PKGS := gcc libc6-dev softhsm2 opensc openssl
+BUILD_PKGS := gcc libc6-dev
+DEMO_PKGS := $(BUILD_PKGS) softhsm2 opensc openssl
 TEST_PKGS := curl iproute2 libnss3 libnss3-tools gnutls-bin putty-tools libbcprov-java jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 optional:opendnssec-enforcer-sqlite3
 
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it, and the inside of
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build bin/keyferry
-	$(GO) build -ldflags "-X main.built=$$(git describe --always --dirty --tags 2>/dev/null)" -o $(BIN) ./cmd/keyferry
+	$(GO) build -buildvcs=false -ldflags "-X main.built=$(VERSION)" -o $(BIN) ./cmd/keyferry
+
+deb: deps-build ## build the Debian package and its checksum in dist/; outside a git checkout, give VERSION=v1.2.3
+	GO=$(GO) $(GO) run -buildvcs=false ./internal/packaging $(VERSION) dist
 
 demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with an example key
 	$(BIN) demo --story --dir $(DEMO_DIR) --port-base $(PORT_BASE) --ready $(DEMO_DIR)/ready.json
@@ -171,6 +176,9 @@ vet:
 	$(GO) build ./testdata/released
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "gofmt would change:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 
+deps-build:
+	@.ci/install $(BUILD_PKGS)
+
 deps-demo:
 	@.ci/install $(DEMO_PKGS)
 
@@ -178,4 +186,4 @@ deps-test:
 	@.ci/install $(DEMO_PKGS) $(TEST_PKGS)
 
 clean: ## remove what was built, and the demo's state
-	rm -rf bin $(DEMO_DIR)
+	rm -rf bin dist $(DEMO_DIR)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm/worker"
@@ -93,9 +92,15 @@ per line.`,
 		a.demoCommand(),
 	)
 	root.AddCommand(workerCommand())
+	for _, command := range buildCommands {
+		root.AddCommand(command())
+	}
 	explainArgs(root)
 	return root
 }
+
+// buildCommands are commands that exist under a build tag only.
+var buildCommands []func() *cobra.Command
 
 // explainArgs adds the usage of a command to errors that only count its arguments.
 func explainArgs(c *cobra.Command) {
@@ -129,16 +134,4 @@ func workerCommand() *cobra.Command {
 func (a *app) dataFlag(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVarP(&a.format, "output", "o", "table", "output `format`: table or json")
 	return c
-}
-
-// built is the commit that the program was built from, set by the Makefile.
-var built string
-
-// version is the module's version or, for a program built from a checkout, its commit.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if v := info.Main.Version; ok && v != "" && v != "(devel)" {
-		return v
-	}
-	return cmp.Or(built, "devel")
 }

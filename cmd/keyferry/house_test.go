@@ -74,6 +74,7 @@ var house = map[string][]string{
 	"internal/keyfile":         {"identity", "internal/certs", "pubkey"},
 	"internal/whocan":          {"cluster", "internal/access"},
 	"internal/seed":            {},
+	"internal/packaging":       {},
 	"internal/testreport":      {},
 	"node/store":               {},
 	"node/nodetest":            {"cluster", "hsm", "hsm/hsmtest/await", "node/acts", "node/store"},

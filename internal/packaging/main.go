@@ -1,0 +1,144 @@
+// Packaging builds the Debian package from the checkout in the current directory. "make deb" runs it:
+//
+//	packaging VERSION DIRECTORY
+//
+// It collects the files, and leaves the archive to nfpm (packaging/nfpm.yaml). The same source, Go and C compiler give the
+// same bytes.
+package main
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const maintainer = "Keyferry maintainers <keyferry@users.noreply.github.com>"
+
+func main() {
+	if len(os.Args) != 3 {
+		fmt.Fprintln(os.Stderr, "usage: packaging VERSION DIRECTORY")
+		os.Exit(2)
+	}
+	path, err := build(os.Args[1], os.Args[2])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "packaging:", err)
+		os.Exit(1)
+	}
+	fmt.Println(path)
+}
+
+// A release is what one package is built from.
+type release struct {
+	version string    // as "keyferry --version" prints it
+	debian  string    // the same for dpkg
+	time    time.Time // of every file
+	root    tree      // the files to install
+}
+
+// build writes the package and its checksum to dist, in place of earlier ones, and returns the path of the package.
+func build(version, dist string) (string, error) {
+	work, err := os.MkdirTemp("", "keyferry-deb-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(work)
+	r := release{version: version, root: tree(filepath.Join(work, "root"))}
+	if r.debian, err = debianVersion(version); err != nil {
+		return "", err
+	}
+	if r.time, err = sourceTime(); err != nil {
+		return "", err
+	}
+	for _, add := range []func() error{r.addProgram, r.addCompletion, r.addManPages, r.addSystemFiles, r.addManual, r.addCopyright, r.addChangelog} {
+		if err := add(); err != nil {
+			return "", err
+		}
+	}
+	made, err := r.archive(work)
+	if err != nil {
+		return "", err
+	}
+	return publish(made, dist)
+}
+
+// archive runs nfpm in the directory that has the root, and returns the path of the package.
+func (r release) archive(work string) (string, error) {
+	if err := os.CopyFS(filepath.Join(work, "debian"), os.DirFS("packaging/debian")); err != nil {
+		return "", err
+	}
+	for _, name := range []string{"nfpm.yaml", "keyferry.toml"} {
+		if err := tree(work).copy(name, "packaging/"+name); err != nil {
+			return "", err
+		}
+	}
+	if err := r.root.setModes(); err != nil {
+		return "", err
+	}
+	libc, err := libcDependency(r.root.path(program))
+	if err != nil {
+		return "", err
+	}
+	arch, err := output(goCommand("env", "GOARCH"))
+	if err != nil {
+		return "", err
+	}
+	nfpm, err := output(goCommand("tool", "-modfile=packaging/tools.mod", "-n", "nfpm"))
+	if err != nil {
+		return "", err
+	}
+	cmd := exec.Command(strings.TrimSpace(nfpm), "package", "--packager", "deb")
+	cmd.Dir = work
+	cmd.Env = []string{r.epoch(), "DEB_VERSION=" + r.debian, "DEB_GOARCH=" + strings.TrimSpace(arch), "DEB_LIBC=" + libc, "DEB_MAINTAINER=" + maintainer}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("nfpm: %w\n%s", err, out)
+	}
+	made, err := filepath.Glob(filepath.Join(work, "*.deb"))
+	if err != nil || len(made) != 1 {
+		return "", fmt.Errorf("nfpm wrote %d packages instead of one", len(made))
+	}
+	return made[0], nil
+}
+
+// publish leaves no other package in dist, so that "apt install ./keyferry_*.deb" names one.
+func publish(made, dist string) (string, error) {
+	content, err := os.ReadFile(made)
+	if err != nil {
+		return "", err
+	}
+	earlier, err := filepath.Glob(filepath.Join(dist, "keyferry_*.deb*"))
+	if err != nil {
+		return "", err
+	}
+	for _, path := range earlier {
+		if err := os.Remove(path); err != nil {
+			return "", err
+		}
+	}
+	name, dir := filepath.Base(made), tree(dist)
+	if err := dir.write(name, content); err != nil {
+		return "", err
+	}
+	return dir.path(name), dir.write(name+".sha256", fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(content), name))
+}
+
+func (r release) epoch() string { return "SOURCE_DATE_EPOCH=" + strconv.FormatInt(r.time.Unix(), 10) }
+
+func goCommand(args ...string) *exec.Cmd {
+	return exec.Command(cmp.Or(os.Getenv("GO"), "go"), args...)
+}
+
+// output runs a program and returns what it printed. Its complaints are passed on.
+func output(cmd *exec.Cmd) (string, error) {
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", cmd, err)
+	}
+	return string(out), nil
+}

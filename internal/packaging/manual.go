@@ -1,0 +1,67 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const docDir = "usr/share/doc/keyferry"
+
+var markdownLink = regexp.MustCompile(`(!?\[)([^\]\n]*)\]\(([^)#\s]*)(#[^)\s]*)?\)`)
+
+// addManual adds README.md, the guides, the alert rules and the documents that they link to. They are not compressed, so that
+// the links work.
+func (r release) addManual() error {
+	queue, err := filepath.Glob("docs/guides/*.md")
+	if err != nil {
+		return err
+	}
+	queue = append(queue, "README.md", "docs/prometheus-alerts.yaml")
+	for i := 0; i < len(queue); i++ {
+		content, err := os.ReadFile(queue[i])
+		if err != nil {
+			return fmt.Errorf("the manual links to a missing file: %w", err)
+		}
+		if path.Ext(queue[i]) == ".md" {
+			text, targets := relink(queue[i], string(content))
+			content = []byte(text)
+			for _, target := range targets {
+				if !slices.Contains(queue, target) {
+					queue = append(queue, target)
+				}
+			}
+		}
+		if err := r.root.write(installed(queue[i]), content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// installed is where a file of the repository is in the package.
+func installed(source string) string { return path.Join(docDir, strings.TrimPrefix(source, "docs/")) }
+
+// relink makes the links of a document work in the package, and returns the files that they need. A link to source code
+// becomes its text.
+func relink(source, text string) (relinked string, targets []string) {
+	relinked = markdownLink.ReplaceAllStringFunc(text, func(link string) string {
+		m := markdownLink.FindStringSubmatch(link)
+		open, label, target, anchor := m[1], m[2], m[3], m[4]
+		if target == "" || strings.Contains(target, ":") {
+			return link
+		}
+		target = path.Join(path.Dir(source), target)
+		if path.Ext(target) != ".md" && !strings.HasPrefix(target, "docs/") {
+			return label
+		}
+		targets = append(targets, target)
+		relative, _ := filepath.Rel(path.Dir(installed(source)), installed(target)) // both are relative to the root
+		return open + label + "](" + relative + anchor + ")"
+	})
+	return relinked, targets
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"debug/elf"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const program = "usr/bin/keyferry"
+
+func (r release) addProgram() error {
+	// Stack traces do not need the symbols. -bindnow makes the table of C functions read-only.
+	cmd := goCommand("build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -bindnow -X main.built="+r.version, "-o", r.root.path(program), "./cmd/keyferry")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=1")
+	_, err := output(cmd)
+	return err
+}
+
+func (r release) addCompletion() error {
+	for shell, name := range map[string]string{
+		"bash": "usr/share/bash-completion/completions/keyferry",
+		"fish": "usr/share/fish/vendor_completions.d/keyferry.fish",
+		"zsh":  "usr/share/zsh/vendor-completions/_keyferry",
+	} {
+		script, err := output(exec.Command(r.root.path(program), "completion", shell))
+		if err != nil {
+			return err
+		}
+		if err := r.root.write(name, []byte(script)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r release) addManPages() error {
+	dir, err := os.MkdirTemp("", "keyferry-man-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	cmd := goCommand("run", "-trimpath", "-buildvcs=false", "-tags=manpages", "./cmd/keyferry", "man", dir)
+	// The pages show the defaults of flags, which some variables change.
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "KEYFERRY_") })
+	cmd.Env = append(cmd.Env, "CGO_ENABLED=1", "TZ=UTC", r.epoch())
+	if _, err := output(cmd); err != nil {
+		return err
+	}
+	pages, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, page := range pages {
+		content, err := os.ReadFile(filepath.Join(dir, page.Name()))
+		if err != nil {
+			return err
+		}
+		if err := r.root.writeGzip("usr/share/man/man1/"+page.Name()+".gz", content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addSystemFiles adds the unit, and packaging/root, where files have their final paths.
+func (r release) addSystemFiles() error {
+	if err := os.CopyFS(string(r.root), os.DirFS("packaging/root")); err != nil {
+		return err
+	}
+	if _, err := os.Stat("packaging/keyferry.service"); err != nil {
+		return nil
+	}
+	return r.root.copy("usr/lib/systemd/system/keyferry.service", "packaging/keyferry.service")
+}
+
+// libcDependency names the oldest glibc that has all symbols which the program at path needs.
+func libcDependency(path string) (string, error) {
+	f, err := elf.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	libraries, err := f.ImportedLibraries()
+	if err != nil {
+		return "", err
+	}
+	for _, l := range libraries {
+		if name, _, _ := strings.Cut(l, ".so"); !slices.Contains([]string{"libc", "libdl", "libpthread", "libresolv"}, name) && !strings.HasPrefix(name, "ld-") {
+			return "", fmt.Errorf("the program needs %s, which is not part of libc6: add its package to packaging/nfpm.yaml", l)
+		}
+	}
+	symbols, err := f.ImportedSymbols()
+	if err != nil {
+		return "", err
+	}
+	newest := 0
+	for _, s := range symbols {
+		if rest, ok := strings.CutPrefix(s.Version, "GLIBC_2."); ok {
+			minor, _, _ := strings.Cut(rest, ".")
+			n, err := strconv.Atoi(minor)
+			if err != nil {
+				return "", fmt.Errorf("the symbol %s has the unknown version %s", s.Name, s.Version)
+			}
+			newest = max(newest, n)
+		}
+	}
+	if newest == 0 {
+		return "", fmt.Errorf("%s is not linked with glibc", path)
+	}
+	return fmt.Sprintf("libc6 (>= 2.%d)", newest), nil
+}

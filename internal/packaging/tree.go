@@ -1,0 +1,62 @@
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// A tree is a directory that files are collected in.
+type tree string
+
+func (t tree) path(name string) string { return filepath.Join(string(t), name) }
+
+func (t tree) write(name string, content []byte) error {
+	if err := os.MkdirAll(filepath.Dir(t.path(name)), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(t.path(name), content, 0o644)
+}
+
+func (t tree) copy(name, from string) error {
+	content, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return t.write(name, content)
+}
+
+// writeGzip compresses as "gzip -9n" does, which Debian's policy asks for.
+func (t tree) writeGzip(name string, content []byte) error {
+	var b bytes.Buffer
+	z, err := gzip.NewWriterLevel(&b, gzip.BestCompression)
+	if err != nil {
+		return err
+	}
+	if _, err := z.Write(content); err != nil {
+		return err
+	}
+	if err := z.Close(); err != nil {
+		return err
+	}
+	return t.write(name, b.Bytes())
+}
+
+// setModes removes the traces of the umask.
+func (t tree) setModes() error {
+	return filepath.WalkDir(string(t), func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := d.Info()
+		if err != nil {
+			return err
+		}
+		if info.Mode()&0o100 != 0 {
+			return os.Chmod(path, 0o755)
+		}
+		return os.Chmod(path, 0o644)
+	})
+}

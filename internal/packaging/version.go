@@ -1,0 +1,64 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+var moduleVersion = regexp.MustCompile(`^v(\d+\.\d+\.\d+)(?:-([0-9A-Za-z.-]+))?(\+dirty)?$`)
+
+// debianVersion turns the version of a Go module into one that dpkg sorts in the same order. What precedes a release follows a
+// tilde: v1.2.1-0.20261226091011-68a46f8b1234 becomes 1.2.1~0.20261226091011.68a46f8b1234.
+func debianVersion(version string) (string, error) {
+	if version == "devel" {
+		return "0~devel", nil // before all others
+	}
+	m := moduleVersion.FindStringSubmatch(version)
+	if m == nil {
+		return "", fmt.Errorf("the version must look like v1.2.3 or v1.2.3-rc.1, not %q", version)
+	}
+	number, pre, dirty := m[1], m[2], m[3]
+	if pre != "" {
+		number += "~" + strings.ReplaceAll(pre, "-", ".")
+	}
+	return number + dirty, nil
+}
+
+// sourceTime is SOURCE_DATE_EPOCH, or else the time of the commit.
+func sourceTime() (time.Time, error) {
+	epoch := os.Getenv("SOURCE_DATE_EPOCH")
+	if epoch == "" {
+		out, err := exec.Command("git", "--git-dir=.git", "log", "-1", "--no-show-signature", "--format=%ct").Output()
+		if err != nil {
+			// "git archive" gives the time of the commit to every file.
+			info, err := os.Stat("go.mod")
+			if err != nil {
+				return time.Time{}, err
+			}
+			return info.ModTime().UTC(), nil
+		}
+		epoch = strings.TrimSpace(string(out))
+	}
+	seconds, err := strconv.ParseInt(epoch, 10, 64)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("SOURCE_DATE_EPOCH must be a number of seconds, not %q", epoch)
+	}
+	return time.Unix(seconds, 0).UTC(), nil
+}
+
+// addChangelog names the source. The history is left to git, since a shallow clone must give the same package.
+func (r release) addChangelog() error {
+	return r.root.writeGzip(docDir+"/changelog.gz", fmt.Appendf(nil, `keyferry (%s) stable; urgency=medium
+
+  * Keyferry %s.
+  * What to do before and after an upgrade:
+    /%s/guides/upgrade.md
+
+ -- %s  %s
+`, r.debian, r.version, docDir, maintainer, r.time.Format(time.RFC1123Z)))
+}
