@@ -32,7 +32,7 @@ var house = map[string][]string{
 	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/keyfile", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/words"},
 	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
-	"node/apps":                {"cluster", "hsm", "identity", "node/acts", "node/codefiles", "node/store", "syncpkg"},
+	"node/apps":                {"cluster", "hsm", "identity", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
 	"node/approvals":           {"cluster", "internal/backedup", "internal/whocan", "node/acts", "node/coverage", "node/people"},
 	"node/audit":               {"cluster", "identity", "node/acts", "node/store", "syncpkg"},
 	"node/signing/signclient":  {},
@@ -67,9 +67,11 @@ var house = map[string][]string{
 	"internal/sealednode":      {},
 	"internal/certs":           {"pubkey"},
 	"internal/checklist":       {"cluster", "internal/backedup", "node/acts"},
-	"internal/config":          {"cluster", "identity", "node", "node/apps", "node/audit", "node/backups", "node/libraries", "node/nodekey", "node/people", "syncpkg"},
+	"internal/config":          {"cluster", "identity", "internal/notify", "internal/notify/send", "node", "node/apps", "node/audit", "node/backups", "node/libraries", "node/nodekey", "node/people", "syncpkg"},
 	"internal/notify":          {},
 	"internal/access":          {},
+	"internal/notify/send":     {"identity", "internal/notify", "internal/outward"},
+	"internal/outward":         {"identity"},
 	"internal/bubble":          {},
 	"internal/keyfile":         {"identity", "internal/certs", "pubkey"},
 	"internal/whocan":          {"cluster", "internal/access"},
@@ -109,12 +111,13 @@ var owners = map[string][]string{
 	"github.com/klauspost/":        {"backup"},
 	"github.com/pkg/sftp":          {"node/backups"},
 	"github.com/miekg/pkcs11":      {"hsm/worker", "card/reader", "bench", "hsm/hsmtest"}, // the last stands for other programs
+	"github.com/wneessen/go-mail":  {"internal/notify/send"},
 	"github.com/spf13/cobra":       {"cmd/keyferry"},
 	"github.com/pelletier/go-toml": {"cmd/keyferry", "internal/config"},
 	"github.com/prometheus/":       {"webconf"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
 	"golang.org/x/crypto":          {"internal/certs", "internal/keyfile", "node", "pubkey"},
-	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster"},
+	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster", "internal/notify/send", "internal/outward"},
 }
 
 // TestHouse compares the imports with the picture.

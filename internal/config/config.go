@@ -46,6 +46,7 @@ type File struct {
 	Kubernetes  []Kubernetes `toml:"kubernetes,omitempty" reload:"true"`
 	Webhooks    []Webhook    `toml:"webhook,omitempty" reload:"true"`
 	Backups     []Backup     `toml:"backup,omitempty" reload:"true"`
+	Notify      []Notify     `toml:"notify,omitempty" reload:"true" comment:"recipients of notifications, by mail or webhook; default: none"`
 	AdminModule string       `toml:"admin_module,omitempty" comment:"name of the module with the node's identity; default: the first one"`
 }
 
@@ -65,13 +66,7 @@ func Read(path string) (File, error) {
 	}
 	d := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields()
 	if err := d.Decode(&c); err != nil {
-		if strict, ok := errors.AsType[*toml.StrictMissingError](err); ok {
-			return c, fmt.Errorf("configuration %s has settings that do not exist:\n%s", path, strict.String())
-		}
-		if at, ok := errors.AsType[*toml.DecodeError](err); ok {
-			return c, fmt.Errorf("configuration %s:\n%s%s", path, at.String(), savedWrong(text))
-		}
-		return c, fmt.Errorf("configuration %s: %w", path, err)
+		return c, mistakes(path, text, err)
 	}
 	if err := c.check(); err != nil {
 		return c, fmt.Errorf("configuration %s: %w", path, err)
@@ -130,6 +125,9 @@ func (c *File) check() error {
 		seen[m.Name] = true
 	}
 	if err := cmp.Or(c.checkOutward(), checkBackups(c.Backups), checkLibraries(c.Libraries)); err != nil {
+		return err
+	}
+	if _, err := c.Recipients(); err != nil {
 		return err
 	}
 	if c.Syslog != nil {

@@ -36,11 +36,11 @@ func (c *File) checkOutward() error {
 		seen[kind+name] = true
 		u, err := url.Parse(address)
 		if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil {
-			return fmt.Errorf("%s %q needs an https URL without a password, not %q", kind, name, address)
+			return fmt.Errorf("%s %q needs an https URL without a password", kind, name) // the URL can be a secret
 		}
 		for _, f := range files {
 			if f != "" && !filepath.IsAbs(f) {
-				return fmt.Errorf("%s %q: file names must be absolute paths, not %q", kind, name, f)
+				return fmt.Errorf("%s %q: file names must be absolute paths", kind, name)
 			}
 		}
 		return nil

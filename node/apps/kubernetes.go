@@ -3,7 +3,6 @@ package apps
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/outward"
 )
 
 // rolloutPoll is how often the state of a rollout is looked at.
@@ -75,29 +74,12 @@ func (a *Apps) workload(target string) (*workload, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the token for Kubernetes %s: %w", name, err)
 	}
-	client, err := outward(cfg.CAFile)
+	client, err := outward.Client(cfg.CAFile)
 	if err != nil {
 		return nil, err
 	}
 	path := "/apis/apps/v1/namespaces/" + url.PathEscape(parts[0]) + "/" + parts[1] + "s/" + url.PathEscape(parts[2])
 	return &workload{client: client, url: strings.TrimRight(cfg.Server, "/") + path, token: string(bytes.TrimSpace(token)), kind: parts[1]}, nil
-}
-
-// outward is a client for a server that the node's configuration names. It follows no redirect: that could
-// lead to where root did not point it.
-func outward(caFile string) (*http.Client, error) {
-	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	if caFile != "" {
-		var err error
-		if conf.RootCAs, err = identity.Authorities(caFile); err != nil {
-			return nil, err
-		}
-	}
-	return &http.Client{
-		Transport:     &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Timeout:       30 * time.Second,
-	}, nil
 }
 
 // restart changes the annotation that kubectl changes. Its value is new, so the pods are too.

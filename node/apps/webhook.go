@@ -1,16 +1,15 @@
 package apps
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/outward"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -39,7 +38,7 @@ func (a *Apps) callWebhook(ctx context.Context, app cluster.App, reason string) 
 		return fmt.Errorf("the configuration of node %s has no [[webhook]] %q", a.h.Name(), name)
 	}
 	cfg := list[i]
-	client, err := outward(cfg.CAFile)
+	client, err := outward.Client(cfg.CAFile)
 	if err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)
 	}
@@ -56,20 +55,8 @@ func (a *Apps) callWebhook(ctx context.Context, app cluster.App, reason string) 
 	if err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, cfg.URL, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set(SignatureHeader, signature)
-	resp, err := client.Do(req)
-	if err != nil {
+	if err := outward.Post(ctx, client, cfg.URL, http.Header{SignatureHeader: {signature}}, body); err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)
-	}
-	defer resp.Body.Close()
-	io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10))
-	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("webhook %s answered %s", name, resp.Status)
 	}
 	return nil
 }

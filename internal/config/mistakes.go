@@ -1,0 +1,50 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	toml "github.com/pelletier/go-toml/v2"
+)
+
+// mistakes says where and why the file at path cannot be decoded. It gives line numbers instead of lines: the
+// message goes to the journal, and a line can hold the URL of a webhook or a module's password.
+func mistakes(path string, text []byte, err error) error {
+	if strict, ok := errors.AsType[*toml.StrictMissingError](err); ok {
+		var list strings.Builder
+		for _, e := range strict.Errors {
+			line, _ := e.Position()
+			fmt.Fprintf(&list, "\n  line %d: %s", line, strings.Join(e.Key(), "."))
+		}
+		return fmt.Errorf("configuration %s has settings that do not exist:%s", path, &list)
+	}
+	at, ok := errors.AsType[*toml.DecodeError](err)
+	if !ok {
+		return fmt.Errorf("configuration %s: %w", path, err)
+	}
+	line, column := at.Position()
+	where := fmt.Sprintf("line %d, column %d", line, column)
+	if key := at.Key(); len(key) > 0 {
+		where += " (" + strings.Join(key, ".") + ")"
+	}
+	why, _, _ := strings.Cut(strings.TrimPrefix(at.Error(), "toml: "), ": strconv.") // which quotes the value
+	return fmt.Errorf("configuration %s, %s: %s%s", path, where, why, advice(text, why))
+}
+
+// advice translates the decoder's words for the most common mistakes.
+func advice(text []byte, why string) string {
+	switch {
+	case savedWrong(text) != "":
+		return savedWrong(text)
+	case strings.HasSuffix(why, "of type []string"):
+		return "\nThis setting is a list. Write it as [\"first\", \"second\"]."
+	case strings.HasSuffix(why, "of type bool"):
+		return "\nWrite true or false, without quotation marks."
+	case strings.HasSuffix(why, "at start of value"), strings.HasSuffix(why, " string"), strings.HasPrefix(why, "expected keyword"):
+		return "\nWrite text between straight quotation marks, as in name = \"text\"."
+	case strings.Contains(why, "store a table in"):
+		return "\nA section that can occur several times has double brackets, as in [[notify]]."
+	}
+	return ""
+}

@@ -1,0 +1,150 @@
+package send
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/mail"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/keyferry/keyferry/internal/notify"
+)
+
+// remembered is how long a mailer knows that an address has a message which another address still lacks.
+const remembered = 7 * 24 * time.Hour
+
+type mailer struct {
+	Target
+	host string
+	from *mail.Address
+	to   []*mail.Address
+
+	// While one address is refused, the messages are tried again and again. The others must get them only once.
+	mu       sync.Mutex
+	accepted map[delivery]time.Time
+}
+
+// A delivery is one message for one address.
+type delivery struct{ address, content string }
+
+func newMailer(t Target) (*mailer, error) {
+	if len(t.To) == 0 || t.From == "" || t.SMTP == "" {
+		return nil, errors.New("mail needs to, from and smtp")
+	}
+	host, port, err := net.SplitHostPort(t.SMTP)
+	if n, _ := strconv.Atoi(port); err != nil || host == "" || strings.ContainsAny(host, "@/ ") || n < 1 || n > 65535 {
+		return nil, errors.New("smtp must be host:port, such as mail.example.com:587")
+	}
+	switch {
+	case t.TLS == "" && port == "465":
+		t.TLS = implicitTLS
+	case t.TLS == "":
+		t.TLS = startTLS
+	case t.TLS != startTLS && t.TLS != implicitTLS && t.TLS != noTLS:
+		return nil, errors.New(`tls must be "starttls", "implicit" or "none"`)
+	case t.TLS == noTLS && t.User != "" && !loopback(host):
+		return nil, errors.New(`a password is never sent to another machine without encryption: remove tls = "none", or user and password_file`)
+	}
+	m := &mailer{Target: t, host: host, accepted: map[delivery]time.Time{}}
+	if m.from, err = mailAddress(t.From); err != nil {
+		return nil, fmt.Errorf("from %w", err)
+	}
+	for i, text := range t.To {
+		a, err := mailAddress(text)
+		if err != nil {
+			return nil, fmt.Errorf("entry %d of to %w", i+1, err)
+		}
+		if !slices.ContainsFunc(m.to, func(b *mail.Address) bool { return a.Address == b.Address }) {
+			m.to = append(m.to, a)
+		}
+	}
+	return m, nil
+}
+
+func mailAddress(text string) (*mail.Address, error) {
+	a, err := mail.ParseAddress(text)
+	if err != nil {
+		return nil, errors.New(`must be one mail address, such as "pki@example.com" or "PKI team <pki@example.com>"`)
+	}
+	if strings.ContainsFunc(a.Address, func(r rune) bool { return r > unicode.MaxASCII }) {
+		return nil, errors.New("must be an address in ASCII: write an international domain in its xn-- form")
+	}
+	return a, nil
+}
+
+func (m *mailer) where() string {
+	var list []string
+	for _, a := range m.to {
+		list = append(list, a.Address)
+	}
+	return strings.Join(list, ", ")
+}
+
+// A mailing is one mail, with the addresses that lack exactly its messages.
+type mailing struct {
+	to       []string
+	messages []notify.Message
+}
+
+func (m *mailer) send(ctx context.Context, messages []notify.Message) error {
+	if len(messages) == 0 {
+		return nil
+	}
+	var failures []string
+	for _, mailing := range m.outstanding(messages) {
+		reached, err := m.transmit(ctx, mailing.to, m.letter(mailing.messages))
+		m.remember(reached, mailing.messages)
+		if err != nil && !slices.Contains(failures, err.Error()) {
+			failures = append(failures, err.Error())
+		}
+	}
+	if failures != nil {
+		return errors.New(strings.Join(failures, "; "))
+	}
+	m.forget(messages)
+	return nil
+}
+
+// outstanding is one mailing, unless an earlier attempt reached only some addresses.
+func (m *mailer) outstanding(messages []notify.Message) []mailing {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var list []mailing
+	for _, a := range m.to {
+		lacking := slices.DeleteFunc(slices.Clone(messages), func(n notify.Message) bool { return !m.accepted[delivery{a.Address, content(n)}].IsZero() })
+		if i := slices.IndexFunc(list, func(l mailing) bool { return slices.Equal(l.messages, lacking) }); i >= 0 {
+			list[i].to = append(list[i].to, a.Address)
+		} else if len(lacking) > 0 {
+			list = append(list, mailing{[]string{a.Address}, lacking})
+		}
+	}
+	return list
+}
+
+func (m *mailer) remember(addresses []string, messages []notify.Message) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.accepted, func(_ delivery, at time.Time) bool { return time.Since(at) > remembered })
+	for _, address := range addresses {
+		for _, n := range messages {
+			m.accepted[delivery{address, content(n)}] = time.Now()
+		}
+	}
+}
+
+func (m *mailer) forget(messages []notify.Message) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, a := range m.to {
+		for _, n := range messages {
+			delete(m.accepted, delivery{a.Address, content(n)})
+		}
+	}
+}

@@ -1,0 +1,223 @@
+package send
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/mail"
+	"net/textproto"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/outward"
+	gomail "github.com/wneessen/go-mail"
+	"github.com/wneessen/go-mail/smtp"
+)
+
+// greetingPatience is how long a server may be silent before it is asked whether it expects TLS. Some wait six
+// seconds on purpose, and hold it against a client that speaks first.
+var greetingPatience = 7 * time.Second
+
+// maxDialogue limits what is read from a server for one mail.
+const maxDialogue = 1 << 20
+
+var errWantsTLS = errors.New(`the server expects TLS from the start on this port: set tls = "implicit"`)
+
+// A session is one connection to the mail server. It uses the commands of package smtp, because go-mail's Client
+// sends to nobody if one address is refused.
+type session struct {
+	*mailer
+	ctx      context.Context
+	password string
+	client   *smtp.Client
+}
+
+// transmit sends one mail, and returns the addresses for which the server has accepted it.
+func (m *mailer) transmit(ctx context.Context, to []string, letter *gomail.Msg) ([]string, error) {
+	secrets, err := m.secrets()
+	if err != nil {
+		return nil, err
+	}
+	conf, err := outward.TLS(m.CAFile)
+	if err != nil {
+		return nil, err
+	}
+	conf.ServerName = m.host
+	ctx, cancel := context.WithTimeout(ctx, outward.Timeout)
+	defer cancel() // closes the connection
+	s := &session{mailer: m, ctx: ctx, password: secrets.password}
+	if err := s.open(conf); err != nil {
+		return nil, fmt.Errorf("%s: %w", m.SMTP, err)
+	}
+	if err := s.logIn(); err != nil {
+		return nil, fmt.Errorf("%s: %w", m.SMTP, err)
+	}
+	reached, err := s.submit(to, letter)
+	if err != nil {
+		err = fmt.Errorf("%s: %w", m.SMTP, err)
+	}
+	defer time.AfterFunc(time.Second, cancel).Stop()
+	_ = s.client.Quit() // the mail is accepted or not, whatever the answer
+	return reached, err
+}
+
+// dial connects until ctx ends.
+func (m *mailer) dial(ctx context.Context) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", m.SMTP)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { conn.Close() })
+	return limitedConn{conn, io.LimitReader(conn, maxDialogue)}, nil
+}
+
+type limitedConn struct {
+	net.Conn
+	limited io.Reader
+}
+
+func (c limitedConn) Read(b []byte) (int, error) { return c.limited.Read(b) }
+
+// open leaves the connection encrypted, unless the settings say "none".
+func (s *session) open(conf *tls.Config) error {
+	conn, err := s.dial(s.ctx)
+	if err != nil {
+		return outward.Explain(err)
+	}
+	if s.TLS == implicitTLS {
+		conn = tls.Client(conn, conf)
+	}
+	if err := s.awaitGreeting(conn, conf); err != nil {
+		return err
+	}
+	s.client.SkipSMTPUTF8(true) // not needed, and a later server without it would return the mail
+	name, _ := os.Hostname()
+	if err := s.client.Hello(cmp.Or(name, "localhost")); err != nil {
+		return s.failed("the greeting", err)
+	}
+	if s.TLS != startTLS {
+		return nil
+	}
+	if offered, _ := s.client.Extension("STARTTLS"); !offered {
+		return errors.New(`the server does not offer STARTTLS: use another port, or set tls = "none" to send without encryption`)
+	}
+	return s.failed("STARTTLS", s.client.StartTLS(conf))
+}
+
+// awaitGreeting recognizes a wrong tls setting. With STARTTLS on a port for implicit TLS, each side waits for the other.
+func (s *session) awaitGreeting(conn net.Conn, conf *tls.Config) error {
+	probe, stop := context.WithCancelCause(s.ctx)
+	defer stop(nil)
+	if s.TLS != implicitTLS {
+		defer time.AfterFunc(greetingPatience, func() {
+			if s.speaksTLS(probe, conf) {
+				stop(errWantsTLS)
+				conn.Close()
+			}
+		}).Stop()
+	}
+	var err error
+	s.client, err = smtp.NewClient(conn, s.host)
+	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
+		return errors.New(`the server does not expect TLS from the start on this port: set tls = "starttls"`)
+	}
+	if context.Cause(probe) == errWantsTLS {
+		return errWantsTLS
+	}
+	return s.failed("the connection", err)
+}
+
+func (m *mailer) speaksTLS(ctx context.Context, conf *tls.Config) bool {
+	conn, err := m.dial(ctx)
+	if err != nil {
+		return false
+	}
+	err = tls.Client(conn, conf).Handshake()
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return err == nil || untrusted
+}
+
+func (s *session) logIn() error {
+	if s.User == "" {
+		return nil
+	}
+	_, list := s.client.Extension("AUTH")
+	offered := strings.Fields(strings.ToUpper(list))
+	var auth smtp.Auth
+	switch unencrypted := s.TLS == noTLS; { // newMailer allows that on this machine only
+	case slices.Contains(offered, "PLAIN"):
+		auth = smtp.PlainAuth("", s.User, s.password, s.host, unencrypted)
+	case slices.Contains(offered, "LOGIN"):
+		auth = smtp.LoginAuth(s.User, s.password, s.host, unencrypted)
+	default:
+		return errors.New("the server offers neither AUTH PLAIN nor AUTH LOGIN: check the port and tls, or remove user and password_file")
+	}
+	err := s.client.Auth(auth)
+	if reply, ok := errors.AsType[*textproto.Error](err); ok { // its text can repeat the encoded password
+		return fmt.Errorf("the server refused the login with code %d: check user and password_file", reply.Code)
+	}
+	return s.failed("the login", err)
+}
+
+func (s *session) submit(to []string, letter *gomail.Msg) ([]string, error) {
+	if err := s.client.Mail(envelope(s.from.Address)); err != nil {
+		return nil, s.failed("the sender "+s.from.Address, err)
+	}
+	var reached, refusals []string
+	for _, address := range to {
+		err := s.client.Rcpt(envelope(address))
+		if _, refused := errors.AsType[*textproto.Error](err); refused {
+			refusals = append(refusals, s.failed(address, err).Error())
+		} else if err != nil {
+			return nil, s.failed(address, err)
+		} else {
+			reached = append(reached, address)
+		}
+	}
+	if reached != nil {
+		if err := s.data(letter); err != nil {
+			return nil, s.failed("the mail", err)
+		}
+	}
+	if refusals != nil {
+		return reached, errors.New(strings.Join(refusals, "; "))
+	}
+	return reached, nil
+}
+
+func (s *session) data(letter *gomail.Msg) error {
+	w, err := s.client.Data()
+	if err != nil {
+		return err
+	}
+	if _, err := letter.WriteTo(w); err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// envelope is an address in angle brackets, quoted where it must be.
+func envelope(address string) string { return (&mail.Address{Address: address}).String() }
+
+// failed explains the error of a command, if there is one. The server's reason is shown, since it often is the only
+// hint, such as "Relay access denied".
+func (s *session) failed(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	reply, ok := errors.AsType[*textproto.Error](err)
+	if !ok {
+		return outward.Explain(cmp.Or(s.ctx.Err(), err))
+	}
+	reason := reply.Msg
+	if s.password != "" {
+		reason = strings.ReplaceAll(reason, s.password, "(password)")
+	}
+	return fmt.Errorf("the server refused %s: %d %s", what, reply.Code, line(reason, 200))
+}

@@ -1,0 +1,103 @@
+// Package send delivers messages by mail and to webhooks. Package notify decides what is sent, and when.
+package send
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/outward"
+)
+
+// A Target has the settings of a recipient, as config.Notify describes them.
+type Target struct {
+	Name string
+
+	To   []string
+	From string
+	SMTP string
+
+	URL         string
+	URLFile     string
+	Format      string
+	TokenFile   string
+	SigningFile string
+
+	User         string
+	PasswordFile string
+	TLS          string
+	CAFile       string
+
+	Severity  string
+	Approvals *bool
+	KeyLabels bool
+}
+
+// The values of Target.TLS.
+const (
+	startTLS    = "starttls"
+	implicitTLS = "implicit"
+	noTLS       = "none"
+)
+
+// Recipient checks the settings and returns what sends with them. It connects to nothing and reads no file, so that
+// a wrong file keeps no node from starting. Errors quote no value that could be a secret in the wrong place.
+func (t Target) Recipient() (notify.Recipient, error) {
+	r := notify.Recipient{Name: t.Name, Severity: cmp.Or(t.Severity, "warn"), Approvals: t.Approvals == nil || *t.Approvals, KeyLabels: t.KeyLabels}
+	if !slices.Contains([]string{"bad", "warn", "info"}, r.Severity) {
+		return r, errors.New(`severity must be "bad", "warn" or "info"`)
+	}
+	for _, f := range append(t.secretFiles(), file{"ca_file", t.CAFile}) {
+		if f.path != "" && !filepath.IsAbs(f.path) {
+			return r, fmt.Errorf("%s must be the absolute path of a file", f.setting)
+		}
+	}
+	if (t.User == "") != (t.PasswordFile == "") {
+		return r, errors.New("user and password_file must be set together")
+	}
+	forMail, forWebhook := len(t.To) > 0 || t.From+t.SMTP != "", t.URL+t.URLFile+t.Format+t.TokenFile+t.SigningFile != ""
+	switch {
+	case forMail && forWebhook:
+		return r, errors.New("to, from and smtp are for mail; url, url_file, format, token_file and signing_file are for a webhook: use one [[notify]] for each")
+	case forMail:
+		m, err := newMailer(t)
+		if err != nil {
+			return r, err
+		}
+		r.Kind, r.Where, r.Send = "mail", m.where(), m.send
+	case forWebhook:
+		w, err := newWebhook(t)
+		if err != nil {
+			return r, err
+		}
+		r.Kind, r.Where, r.Repeat, r.Send = w.Format, w.where(), w.format.repeat, w.send
+	default:
+		return r, errors.New("set to, from and smtp for mail, or url or url_file for a webhook")
+	}
+	return r, nil
+}
+
+// CheckFiles reads the files as a delivery does, and connects to nothing.
+func (t Target) CheckFiles() error {
+	s, err := t.secrets()
+	if err != nil {
+		return err
+	}
+	if t.URLFile != "" {
+		if _, err := t.address(s); err != nil {
+			return err
+		}
+	}
+	_, err = outward.TLS(t.CAFile)
+	return err
+}
+
+// loopback reports whether host is this machine, so that no network sees what is sent to it.
+func loopback(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}

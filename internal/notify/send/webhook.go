@@ -1,0 +1,189 @@
+package send
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/outward"
+)
+
+// signatureHeader carries "sha256=" and the HMAC-SHA256 of the body in hexadecimal.
+const signatureHeader = "Keyferry-Hmac"
+
+// A format is what one kind of receiver expects.
+type format struct {
+	body   func(recipient string, messages []notify.Message, now time.Time) ([]byte, error)
+	path   string        // added to a URL that does not end with it
+	repeat time.Duration // see notify.Recipient
+	codes  []string      // answers that are safe to show
+
+	// Limits of a chat service for one request; zero means none.
+	maxMessages, maxBytes int
+}
+
+var formats = map[string]format{"json": jsonFormat, "slack": slackFormat, "teams": teamsFormat, "alertmanager": alertmanagerFormat}
+
+// chatPause keeps the requests for one batch within the rates that Slack and Teams allow.
+var chatPause = time.Second
+
+type webhook struct {
+	Target
+	format format
+}
+
+func newWebhook(t Target) (*webhook, error) {
+	t.Format = cmp.Or(t.Format, "json")
+	f, ok := formats[t.Format]
+	switch {
+	case !ok:
+		return nil, errors.New(`format must be "json", "slack", "teams" or "alertmanager"`)
+	case (t.URL == "") == (t.URLFile == ""):
+		return nil, errors.New("set either url or url_file")
+	case t.TLS != "" && t.TLS != noTLS:
+		return nil, errors.New(`for a webhook, tls can only be "none", which allows an http URL`)
+	case t.TokenFile != "" && t.User != "":
+		return nil, errors.New("set either token_file, or user and password_file")
+	case t.SigningFile != "" && t.Format != "json":
+		return nil, errors.New(`signing_file is for format "json" only`)
+	}
+	if t.URL != "" {
+		if _, err := t.address(secrets{}); err != nil {
+			return nil, err
+		}
+	}
+	return &webhook{t, f}, nil
+}
+
+// address checks the URL, wherever it comes from.
+func (t Target) address(s secrets) (*url.URL, error) {
+	setting, text := "url", strings.TrimSpace(t.URL)
+	if t.URLFile != "" {
+		setting, text = "the URL in "+t.URLFile, s.url
+	}
+	u, err := url.Parse(text)
+	switch {
+	case err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" || strings.ContainsAny(text, ` "`):
+		return nil, fmt.Errorf("%s must have the form https://host/path, without spaces or quotation marks", setting)
+	case u.User != nil:
+		return nil, fmt.Errorf("%s must not contain a user name or password: set user and password_file", setting)
+	case u.Scheme == "https" || loopback(u.Hostname()):
+		return u, nil
+	case t.TLS != noTLS:
+		return nil, fmt.Errorf(`%s must begin with https://; to send without encryption, set tls = "none"`, setting)
+	case t.TokenFile+t.PasswordFile != "":
+		return nil, fmt.Errorf("%s must begin with https://, because a token or password is never sent to another machine without encryption", setting)
+	}
+	return u, nil
+}
+
+// where leaves out the path and the query, which hold the secret of a URL.
+func (w *webhook) where() string {
+	if w.URLFile != "" {
+		return "URL in " + w.URLFile
+	}
+	u, _ := w.address(secrets{}) // checked by newWebhook
+	return u.Scheme + "://" + u.Host
+}
+
+func (w *webhook) send(ctx context.Context, messages []notify.Message) error {
+	s, err := w.secrets()
+	if err != nil {
+		return err
+	}
+	u, err := w.address(s)
+	if err != nil {
+		return err
+	}
+	if w.format.path != "" {
+		u.Path = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), w.format.path) + w.format.path
+	}
+	client, err := outward.Client(w.CAFile)
+	if err != nil {
+		return err
+	}
+	for len(messages) > 0 {
+		body, n, err := w.next(messages)
+		if err != nil {
+			return err
+		}
+		if err := outward.Post(ctx, client, u.String(), w.header(s, body), body); err != nil {
+			return w.explain(err)
+		}
+		if messages = messages[n:]; len(messages) > 0 {
+			select {
+			case <-time.After(chatPause):
+			case <-ctx.Done():
+				return fmt.Errorf("there was no time left for the last %d messages", len(messages))
+			}
+		}
+	}
+	return nil
+}
+
+// next returns the body for as many of the first messages as fit into one request, and their number.
+func (w *webhook) next(messages []notify.Message) ([]byte, int, error) {
+	f := w.format
+	for n := min(len(messages), cmp.Or(f.maxMessages, len(messages))); ; n-- {
+		body, err := f.body(w.Name, messages[:n], time.Now())
+		if err != nil || n == 1 || f.maxBytes == 0 || len(body) <= f.maxBytes {
+			return body, n, err
+		}
+	}
+}
+
+func (w *webhook) header(s secrets, body []byte) http.Header {
+	h := http.Header{}
+	if s.token != "" {
+		h.Set("Authorization", "Bearer "+strings.TrimPrefix(s.token, "Bearer "))
+	}
+	if s.password != "" {
+		h.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(w.User+":"+s.password)))
+	}
+	if s.signing != "" {
+		mac := hmac.New(sha256.New, []byte(s.signing))
+		mac.Write(body)
+		h.Set(signatureHeader, "sha256="+hex.EncodeToString(mac.Sum(nil)))
+	}
+	return h
+}
+
+// explain adds to a refusal what the receiver gave as its reason, or what to check.
+func (w *webhook) explain(err error) error {
+	r, ok := errors.AsType[*outward.Refusal](err)
+	if !ok {
+		return err
+	}
+	if code := strings.TrimSpace(r.Body); slices.Contains(w.format.codes, code) {
+		return fmt.Errorf("%w: %s", err, code)
+	}
+	switch r.Status {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return fmt.Errorf("%w: check the URL, and token_file or user and password_file", err)
+	case http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusGone, http.StatusUnprocessableEntity:
+		return fmt.Errorf("%w: check the URL, and that the receiver expects format %q", err, w.Format)
+	}
+	return err
+}
+
+// encode is json.Marshal without the escapes for HTML, which would make a text up to six times as long.
+func encode(v any) ([]byte, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return bytes.TrimSpace(b.Bytes()), err
+}

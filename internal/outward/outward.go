@@ -1,0 +1,156 @@
+// Package outward calls the servers that the configuration file names.
+package outward
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/keyferry/keyferry/identity"
+)
+
+// Timeout limits one exchange with a server.
+const Timeout = 30 * time.Second
+
+// TLS verifies servers by the certificates in caFile, or by those of the system if it is empty.
+func TLS(caFile string) (*tls.Config, error) {
+	conf := &tls.Config{MinVersion: tls.VersionTLS12}
+	if caFile != "" {
+		var err error
+		if conf.RootCAs, err = identity.Authorities(caFile); err != nil {
+			return nil, fmt.Errorf("ca_file: %w", err)
+		}
+	}
+	return conf, nil
+}
+
+// Client uses the proxy of the environment. It follows no redirect, which could lead to a server that root did not name.
+func Client(caFile string) (*http.Client, error) {
+	conf, err := TLS(caFile)
+	if err != nil {
+		return nil, err
+	}
+	return &http.Client{
+		Transport: &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true, MaxResponseHeaderBytes: 256 << 10,
+			Proxy: http.ProxyFromEnvironment, OnProxyConnectResponse: tunnelled},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Timeout:       Timeout,
+	}, nil
+}
+
+func tunnelled(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
+	if resp.StatusCode != http.StatusOK {
+		return proxyRefusal(resp.StatusCode)
+	}
+	return nil
+}
+
+// A proxyRefusal is the status with which a proxy declined to connect.
+type proxyRefusal int
+
+func (p proxyRefusal) Error() string {
+	return "the proxy answered " + status(int(p)) + ": check HTTPS_PROXY and NO_PROXY"
+}
+
+// A Refusal is an answer other than 2xx.
+type Refusal struct {
+	Status int
+	Body   string // its beginning; it can repeat the secrets of the request, so compare it but never show it
+}
+
+func (r *Refusal) Error() string {
+	text := "the server answered " + status(r.Status)
+	if r.Status/100 == 3 {
+		text += ", and redirects are not followed: check the URL"
+	}
+	return text
+}
+
+// status does not use the server's own words for a code.
+func status(code int) string {
+	return strings.TrimSpace(fmt.Sprint(code, " ", http.StatusText(code)))
+}
+
+// Post sends JSON to a webhook. The URL of a webhook is often its password, so errors contain nothing of the
+// request and no text from the server.
+func Post(ctx context.Context, client *http.Client, address string, header http.Header, body []byte) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	if err != nil {
+		return errors.New("the URL is not valid")
+	}
+	req.Header = header.Clone()
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", "Keyferry")
+	resp, err := client.Do(req)
+	if err != nil {
+		return Explain(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode/100 == 2 {
+		return nil
+	}
+	answer, _ := io.ReadAll(io.LimitReader(resp.Body, 256)) // the status alone is enough
+	return &Refusal{Status: resp.StatusCode, Body: string(answer)}
+}
+
+// Explain replaces the error of a connection with one that says what to check. It keeps only text that is known to
+// be safe: net/http quotes URLs and malformed answers.
+func Explain(err error) error {
+	if refused, ok := errors.AsType[proxyRefusal](err); ok {
+		return refused
+	}
+	op, _ := errors.AsType[*net.OpError](err)
+	if op != nil && op.Op == "proxyconnect" {
+		return fmt.Errorf("the proxy cannot be used; check HTTPS_PROXY and NO_PROXY: %w", Explain(op.Err))
+	}
+	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return untrusted(bad)
+	}
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		if dns.IsNotFound {
+			return errors.New("the host name does not exist in DNS")
+		}
+		return errors.New("the host name cannot be looked up: check the DNS settings of this machine")
+	}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return fmt.Errorf("the connection failed: %w", errno)
+	}
+	_, plain := errors.AsType[tls.RecordHeaderError](err)
+	switch {
+	case errors.Is(err, context.Canceled):
+		return context.Canceled
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return errors.New("the server did not answer in time")
+	case plain, errors.Is(err, http.ErrSchemeMismatch):
+		return errors.New("the server does not use TLS on this port")
+	case op != nil && op.Op == "remote error": // a TLS alert, which is a number
+		return fmt.Errorf("the server refused the connection: %w", op.Err)
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("the server closed the connection without an answer")
+	}
+	return errors.New("the server's answer cannot be understood: check the address and the port")
+}
+
+func untrusted(err error) error {
+	if _, ok := errors.AsType[x509.HostnameError](err); ok {
+		return errors.New("the server's certificate is not for this host name: use a name from its subject alternative names")
+	}
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok {
+		if invalid.Reason == x509.Expired {
+			return errors.New("the server's certificate has expired or is not valid yet: check it and the clock of this machine")
+		}
+		return errors.New("the server's certificate or that of an issuer is not valid for a TLS server")
+	}
+	return errors.New("the server's certificate is not trusted: set ca_file to the certificate of its issuer")
+}
