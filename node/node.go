@@ -103,6 +103,7 @@ type Node struct {
 	store  *store.Store
 	sealer *nodekey.Key
 
+	started   time.Time
 	registry  *modules.Registry
 	entrance  *Entrance
 	codes     *startCodes
@@ -157,7 +158,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		s.Close()
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s}, healths: map[string]modules.Health{}}
+	n := &Node{cfg: cfg, started: time.Now(), log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s}, healths: map[string]modules.Health{}}
 	n.reloadable.cfg = cfg
 	n.entrance, n.registry = newEntrance(n), newRegistry(n)
 	for _, m := range cfg.Modules {
@@ -233,6 +234,9 @@ func (n *Node) Name() string { return n.cfg.Name }
 
 // Version is the program's version.
 func (n *Node) Version() string { return n.cfg.Version }
+
+// Uptime is how long the node has been running.
+func (n *Node) Uptime() time.Duration { return time.Since(n.started) }
 
 // Member returns the node's part in a cluster, or ErrNotMember.
 func (n *Node) Member() (*Member, error) {

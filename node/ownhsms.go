@@ -16,11 +16,11 @@ func (m *Member) ownHSMs(ctx context.Context, now bool) []hsms.HSM {
 	for _, e := range m.Modules.Entries() {
 		nicknames[e.Name] = e.Nickname
 		if !m.node.registry.Runs(e.Name) {
-			list = append(list, hsms.HSM{Module: e.Name, Nickname: e.Nickname, Disabled: e.Disabled, Problem: e.Problem, Tokens: []hsms.Token{}})
+			list = append(list, hsms.HSM{Module: e.Name, Nickname: e.Nickname, Library: e.Library, Disabled: e.Disabled, Problem: e.Problem, Tokens: []hsms.Token{}})
 		}
 	}
 	for _, mod := range m.Modules.List(ctx, now) {
-		h := hsms.HSM{Module: mod.Name, Nickname: nicknames[mod.Name], Manufacturer: mod.Info.Manufacturer, Model: mod.Info.Description, Up: mod.Problem == "", Problem: mod.Problem, Tokens: []hsms.Token{}}
+		h := hsms.HSM{Module: mod.Name, Nickname: nicknames[mod.Name], Library: mod.Path, Version: mod.Info.Version, Manufacturer: mod.Info.Manufacturer, Model: mod.Info.Description, Up: mod.Problem == "", Problem: mod.Problem, Tokens: []hsms.Token{}}
 		for _, t := range mod.Tokens {
 			if t.Model != "" {
 				h.Manufacturer, h.Model, h.Firmware = cmp.Or(t.Manufacturer, h.Manufacturer), t.Model, t.Firmware

@@ -98,7 +98,7 @@ func (p *Peers) onceReady(next http.Handler) http.Handler {
 func (p *Peers) own() acts.Health {
 	h := acts.Health{Node: p.m.Name(), Version: p.m.node.cfg.Version, Time: p.m.node.cfg.Now().UTC(), HoldsOwner: p.m.Identity.HoldsOwner(), Admin: p.m.Identity.Open(), Index: p.m.State().Index, Needs: p.m.Custody.Needs(),
 		Overdue: p.m.Overdue(), Unlisted: p.m.Keys.Unlisted()}
-	h.DiskFull = full(p.m.node.cfg.Dir)
+	h.DiskFull, h.Uptime = full(p.m.node.cfg.Dir), p.m.node.Uptime()
 	p.mu.Lock()
 	for name, s := range p.seen {
 		if answering(s) {

@@ -20,6 +20,7 @@ import (
 type statusAnswer struct {
 	Node        string              `json:"node"`
 	Version     string              `json:"version"`
+	Uptime      float64             `json:"uptime_seconds"`
 	Member      bool                `json:"member"`
 	Cluster     clusterName         `json:"cluster,omitzero"`
 	WebConf     string              `json:"webconf,omitempty"`
@@ -50,6 +51,8 @@ type nodeAnswer struct {
 	Older   bool   `json:"older,omitempty"` // than the programs of other nodes: it is to be upgraded
 	Voter   bool   `json:"voter"`
 
+	Uptime float64 `json:"uptime_seconds,omitempty"` // missing if the node is offline or runs an older version
+
 	Clock *clockAnswer `json:"clock,omitempty"` // missing until the node has answered
 }
 
@@ -67,7 +70,7 @@ type slotCount struct {
 
 func apiStatus(c *call) (statusAnswer, error) {
 	n := c.srv.node
-	a := statusAnswer{Node: n.Name(), Version: n.Version(), Nodes: []nodeAnswer{}, Problems: []situation.Problem{}, Keys: coverage.Summary{Alone: []string{}}, Sealing: n.Sealing()}
+	a := statusAnswer{Node: n.Name(), Version: n.Version(), Uptime: n.Uptime().Round(time.Millisecond).Seconds(), Nodes: []nodeAnswer{}, Problems: []situation.Problem{}, Keys: coverage.Summary{Alone: []string{}}, Sealing: n.Sealing()}
 	if c.m == nil {
 		return a, nil
 	}
@@ -80,6 +83,9 @@ func apiStatus(c *call) (statusAnswer, error) {
 	for _, name := range v.Names() {
 		o := v.State.Nodes[name]
 		n := nodeAnswer{Name: name, Status: string(o.Status), Answers: v.Seen[name].Answers, WebConf: o.WebURL, Version: o.Version, Older: slices.Contains(v.State.Older(), name), Voter: slices.Contains(v.Status.Voters, name)}
+		if uptime, ok := v.Seen[name].Uptime(); ok {
+			n.Uptime = uptime.Round(time.Millisecond).Seconds()
+		}
 		if c := v.Seen[name].Clock; c.Known {
 			n.Clock = &clockAnswer{c.Ahead.Seconds(), c.Within.Seconds(), c.Past(v.ClockLimit)}
 		}

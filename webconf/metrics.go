@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
@@ -26,9 +27,12 @@ func (s *Server) Metrics() http.Handler {
 // No gauge has a label for each key: there may be thousands, and their names are nobody's business who only watches.
 var (
 	gaugeInfo     = gauge("info", "Always 1; the labels have the name and version of this node.", "node", "version")
+	gaugeUptime   = gauge("uptime_seconds", "How long the daemon has been running.")
+	gaugeModule   = gauge("module_up", "1 if the PKCS#11 module is running on this node.", "module")
 	gaugeSealed   = gauge("sealed", "1 if the node is sealed: it does nothing until somebody unseals it.")
 	gaugeMember   = gauge("member", "1 if the node is in a cluster; 0 if it is new, sealed or removed.")
 	gaugeProblems = gauge("problems", "Problems on the status page. bad: something fails now, or a key may be lost; warn: something will fail.", "severity")
+	gaugeProblem  = gauge("problem", "Problems on the status page by kind, and by the node that they concern, if any. Left out if there are none.", "kind", "node", "severity")
 	gaugeQuorum   = gauge("cluster_quorum", "1 if the node sees a majority of the cluster. Without it nothing can be changed.")
 	gaugeLeader   = gauge("cluster_leader", "1 for the node that leads the cluster. Without a majority there is none.", "node")
 	gaugeAnswers  = gauge("node_answers", "1 if the node is online, as seen from this one.", "node")
@@ -49,11 +53,19 @@ var (
 	gaugeRestored = gauge("backup_keys", "Keys of the slot by how well stored backups restore them. States without keys are left out.", "slot", "state")
 	gaugeComplete = gauge("backup_complete", "1 if stored backups restore all keys, guards and codes as they are now. where=\"elsewhere\": with backups on other machines alone.", "where")
 
+	gaugeInterval = gauge("backup_interval_seconds", "Planned time between two backups of a node.")
+	gaugeCodeAge  = gauge("backup_code_age_seconds", "Time since the recovery code or the cards were last set. Left out if there is no recovery code.")
+
+	gaugeExpiry   = gauge("certificate_expiry_timestamp_seconds", "When a certificate of the cluster expires. kind: owner (node is empty), identity, or tls (of this node only).", "kind", "node")
+	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds", "When the first of the valid CA certificates in the slot expires. Left out if there is none, or if the slot has not been open on this node since the daemon started.", "slot")
+	gaugeRenewals = gauge("slot_certificates", "Keys of the slot on this node whose certificate is due for renewal (expiring) or has expired in the last 30 days (expired). Left out if there are none.", "slot", "state")
+
 	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the signing client since it started.", "client")
 	counterRefused = gauge("signing_refused_total", "Requests for signatures that this node has refused since it started, by the code of the error. client is empty where the credentials are not known.", "client", "code")
 	counters       = []*prometheus.Desc{counterSigned, counterRefused}
 
-	allGauges = []*prometheus.Desc{gaugeInfo, gaugeSealed, gaugeMember, gaugeProblems, gaugeQuorum, gaugeLeader, gaugeAnswers, gaugeSeat, gaugeOverdue, gaugeUnlisted, gaugeReady, gaugeStays, gaugeWanted, gaugeKeys, gaugeAlone, gaugeGap, gaugePackages, gaugeBackup, gaugeBackedUp, gaugeDrill, gaugeRestored, gaugeComplete}
+	allGauges = []*prometheus.Desc{gaugeInfo, gaugeSealed, gaugeMember, gaugeProblems, gaugeQuorum, gaugeLeader, gaugeAnswers, gaugeSeat, gaugeOverdue, gaugeUnlisted, gaugeReady, gaugeStays, gaugeWanted, gaugeKeys, gaugeAlone, gaugeGap, gaugePackages, gaugeBackup, gaugeBackedUp, gaugeDrill, gaugeRestored, gaugeComplete,
+		gaugeUptime, gaugeModule, gaugeProblem, gaugeInterval, gaugeCodeAge, gaugeExpiry, gaugeCAExpiry, gaugeRenewals}
 )
 
 func gauge(name, help string, labels ...string) *prometheus.Desc {
@@ -103,6 +115,7 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 
 func (s *Server) measure(put measured) {
 	put(gaugeInfo, 1, s.node.Name(), s.node.Version())
+	put(gaugeUptime, s.node.Uptime().Seconds())
 	m, err := s.node.Member()
 	put(gaugeSealed, truth(errors.Is(err, nodekey.ErrSealed)))
 	member := err == nil && m.StillMember() == nil
@@ -121,15 +134,7 @@ func (s *Server) measure(put measured) {
 
 // measure tells what a situation is in numbers.
 func measureSituation(v *situation.Situation, put measured) {
-	count := map[string]int{situation.Bad: 0, situation.Warn: 0}
-	for _, p := range v.Problems() {
-		if _, wrong := count[p.Severity]; wrong {
-			count[p.Severity]++
-		}
-	}
-	for severity, n := range count {
-		put(gaugeProblems, float64(n), severity)
-	}
+	measureProblems(v.Problems(), put)
 	put(gaugeQuorum, truth(v.Status.Quorum))
 	for name := range v.State.Nodes {
 		put(gaugeLeader, truth(v.Status.Leader == name), name)
@@ -144,7 +149,11 @@ func measureSituation(v *situation.Situation, put measured) {
 			put(gaugeUnlisted, float64(n), slot, name)
 		}
 	}
+	for name, m := range v.Modules {
+		put(gaugeModule, truth(m.Up), name)
+	}
 	measureBackups(v, put)
+	measureCertificates(v, put)
 	for label, slot := range v.State.Slots {
 		for name, seat := range slot.Seats {
 			if name != v.Node { // which knows better than the cluster
@@ -157,6 +166,28 @@ func measureSituation(v *situation.Situation, put measured) {
 	}
 	for _, t := range coverage.Tally(v.State, v.Coverage, v.Now) {
 		measureKeys(t, put)
+	}
+}
+
+func measureProblems(list []situation.Problem, put measured) {
+	count := map[string]int{situation.Bad: 0, situation.Warn: 0}
+	for _, p := range list {
+		if _, wrong := count[p.Severity]; wrong {
+			count[p.Severity]++
+		}
+	}
+	for severity, n := range count {
+		put(gaugeProblems, float64(n), severity)
+	}
+	type group struct{ kind, node, severity string }
+	groups := map[group]int{}
+	for _, p := range situation.Separate(list) {
+		if p.Severity != situation.Info {
+			groups[group{p.Kind, p.Node, p.Severity}]++
+		}
+	}
+	for g, n := range groups {
+		put(gaugeProblem, float64(n), g.kind, g.node, g.severity)
 	}
 }
 
@@ -178,6 +209,42 @@ func measureKeys(t coverage.SlotTally, put measured) {
 	}
 }
 
+func measureCertificates(v *situation.Situation, put measured) {
+	expiry := func(d *prometheus.Desc, ends time.Time, labels ...string) {
+		if !ends.IsZero() {
+			put(d, float64(ends.Unix()), labels...)
+		}
+	}
+	expiry(gaugeExpiry, v.OwnerEnds, "owner", "")
+	expiry(gaugeExpiry, v.CertificateEnds, "tls", v.Node)
+	for name, ends := range v.IdentityEnds {
+		expiry(gaugeExpiry, ends, "identity", name)
+	}
+	first := map[string]time.Time{}
+	for _, ca := range v.CAs {
+		if ends, ok := first[ca.Slot]; !ok || ca.Ends.Before(ends) {
+			first[ca.Slot] = ca.Ends
+		}
+	}
+	for slot, ends := range first {
+		expiry(gaugeCAExpiry, ends, slot)
+	}
+	type group struct{ slot, state string }
+	counts := map[group]int{}
+	for _, t := range v.Tasks {
+		switch {
+		case t.Ends.IsZero(): // the key has no certificate yet
+		case v.Now.After(t.Ends):
+			counts[group{t.Slot, "expired"}]++
+		default:
+			counts[group{t.Slot, "expiring"}]++
+		}
+	}
+	for g, n := range counts {
+		put(gaugeRenewals, float64(n), g.slot, g.state)
+	}
+}
+
 func truth(b bool) float64 {
 	if b {
 		return 1
@@ -195,6 +262,10 @@ func measureBackups(v *situation.Situation, put measured) {
 		if !r.Good.IsZero() {
 			put(gaugeBackup, v.Now.Sub(r.Good).Seconds(), r.Node, r.Target)
 		}
+	}
+	put(gaugeInterval, (time.Duration(b.Every) * time.Hour).Seconds())
+	if b.Code != nil {
+		put(gaugeCodeAge, v.Now.Sub(b.Changed()).Seconds())
 	}
 	if d := b.Drilled(); d != nil {
 		put(gaugeDrill, v.Now.Sub(d.Time).Seconds())

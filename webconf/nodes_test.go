@@ -23,6 +23,8 @@ func TestRemoveNode(t *testing.T) {
 	a.administrator(t)
 	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
 	alice.get("/cluster").wants(t, http.StatusOK, "Remove a node", "Its HSM is not changed")
+	pagesOfNodes(t, alice, a, gone)
+	gone.wantsHealth(t, "/health/ready", http.StatusOK, "ready")
 	for _, wrong := range []string{"", "node3", "NODE2"} {
 		alice.post("/cluster/remove", "name", wrong).wants(t, http.StatusUnprocessableEntity, "exactly as in the table")
 	}
@@ -78,6 +80,8 @@ func TestRemoveNode(t *testing.T) {
 		t.Errorf("the page of a cluster of one: %d", r.status)
 	}
 	eventually(t, "node2 knows that it was removed", func() bool { return !gone.Removed().IsZero() })
+	gone.wantsHealth(t, "/health/ready", http.StatusServiceUnavailable, "not ready: removed")
+	gone.wantsHealth(t, "/health/live", http.StatusOK, "live")
 	there := gone.browser(t)
 	if r := there.post("/login", "name", testAccount, "password", testPassword); r.status != http.StatusSeeOther {
 		t.Fatalf("logging in on a removed node: %d %s", r.status, r.text())

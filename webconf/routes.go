@@ -249,6 +249,7 @@ func clusterRoutes() []route {
 		{post, "/cluster/stolen", cluster.MayManageNodes, settleStolen, small},
 		{get, "/cluster/stolen/:node", cluster.MayView, stealing.page, none},
 		{post, "/cluster/stolen/:node", cluster.MayManageNodes, stealing.take, small},
+		{get, "/cluster/nodes/:node", cluster.MayView, nodePage, none},
 		{get, "/cluster/nodes/:node/identity.jwk", cluster.MayView, identityKey, none},
 		{get, "/identity", cluster.MayView, identityPage, none},
 		{get, "/identity/owner.pem", cluster.MayView, ownerFile, none},

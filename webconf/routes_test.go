@@ -16,7 +16,7 @@ import (
 // TestTheTableIsAll: there is no route that is not in the table, and none in it twice.
 func TestTheTableIsAll(t *testing.T) {
 	s := &Server{}
-	for name, routes := range map[string][]route{"console": consoleRoutes(), "api": apiRoutes(), "start": startRoutes(), "programs": signRoutes()} {
+	for name, routes := range map[string][]route{"console": consoleRoutes(), "api": apiRoutes(), "start": startRoutes(), "programs": signRoutes(), "health": healthRoutes()} {
 		want := map[string]bool{}
 		for _, r := range routes {
 			key := r.method + " " + r.path

@@ -74,7 +74,12 @@ func New(cfg Config) (*Server, error) {
 func (s *Server) Handler() http.Handler {
 	console, start := secure.New(headers()).Handler(s.router(consoleRoutes(), (*call).fromBrowser, errorPage)), s.startHandler()
 	programs := s.router(signRoutes(), (*call).fromProgram, apiError)
+	health := s.Health()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if forBalancers(r) {
+			health.ServeHTTP(w, r)
+			return
+		}
 		if forPrograms(r) {
 			programs.ServeHTTP(w, r)
 			return

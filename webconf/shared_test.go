@@ -29,6 +29,7 @@ func TestReading(t *testing.T) {
 		{"API over TCP", apiNeedsToKnowWhoAsks},
 		{"from another node", fromAnotherNode},
 		{"logged in", loggedInPages},
+		{"health", healthOfAMember},
 		{"cross-site", crossSite},
 		{"without a session", withoutSession},
 	} {

@@ -62,7 +62,7 @@ func (m *metricsServer) start(cfg config.Metrics) error {
 	return nil
 }
 
-// listenMetrics serves /metrics and nothing else.
+// listenMetrics serves /metrics, and the health endpoints, which need no token.
 func listenMetrics(c config.Metrics, web *webconf.Server, log *slog.Logger) (*console, error) {
 	ln, err := net.Listen("tcp", c.Listen)
 	if err != nil {
@@ -70,6 +70,7 @@ func listenMetrics(c config.Metrics, web *webconf.Server, log *slog.Logger) (*co
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", guardMetrics(c, web.Metrics(), log))
+	mux.Handle(webconf.HealthPath, web.Health())
 	s := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 8 << 10, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 	if !c.Local() {
 		s.TLSConfig = web.TLS()

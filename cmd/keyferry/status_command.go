@@ -10,14 +10,16 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/spf13/cobra"
 )
 
 // A status is what the daemon says of itself and its cluster.
 type status struct {
-	Node    string `json:"node"`
-	Version string `json:"version"`
-	Member  bool   `json:"member"`
+	Node    string  `json:"node"`
+	Version string  `json:"version"`
+	Uptime  float64 `json:"uptime_seconds"`
+	Member  bool    `json:"member"`
 	Cluster struct {
 		ID   string `json:"id"`
 		Name string `json:"name"`
@@ -28,14 +30,15 @@ type status struct {
 	Leader      string `json:"leader"`
 	Role        string `json:"role"`
 	Nodes       []struct {
-		Name    string `json:"name"`
-		Status  string `json:"status"`
-		Answers bool   `json:"answers"`
-		WebConf string `json:"webconf"`
-		Version string `json:"version"`
-		Older   bool   `json:"older,omitempty"`
-		Voter   bool   `json:"voter"`
-		Clock   *clock `json:"clock,omitempty"`
+		Name    string  `json:"name"`
+		Status  string  `json:"status"`
+		Answers bool    `json:"answers"`
+		WebConf string  `json:"webconf"`
+		Version string  `json:"version"`
+		Older   bool    `json:"older,omitempty"`
+		Voter   bool    `json:"voter"`
+		Uptime  float64 `json:"uptime_seconds,omitempty"`
+		Clock   *clock  `json:"clock,omitempty"`
 	} `json:"nodes"`
 	Left  *node.LeftBehind `json:"left,omitempty"`
 	Slots struct {
@@ -91,6 +94,9 @@ func (a *app) statusCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: list(a, at("/status"), func(s status, row func(...any)) {
 			row("Node", s.Node+" ("+s.Version+")")
+			if s.Uptime > 0 { // a daemon of an older version does not report it
+				row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))
+			}
 			if s.Sealing.Sealed != "" {
 				row("Sealed", s.Sealing.Sealed)
 				row("", "all slots are closed, and this node does not take part in the cluster. Run \"keyferry unseal\"")

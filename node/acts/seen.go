@@ -17,6 +17,15 @@ type Seen struct {
 	Clock   Clock // when it last answered
 }
 
+// Uptime is how long the daemon of the node had been running when it last answered. It is not known of a node that is offline or runs
+// an older version.
+func (s Seen) Uptime() (d time.Duration, known bool) {
+	if !s.Answers || s.Health.Uptime <= 0 {
+		return 0, false
+	}
+	return s.Health.Uptime, true
+}
+
 // Health is what a node says when another asks how it is.
 type Health struct {
 	Node       string    `json:"node"`
@@ -28,6 +37,8 @@ type Health struct {
 	Modules    []string  `json:"modules_down,omitempty"`
 	Sees       []string  `json:"sees,omitempty"`      // other nodes that answer it
 	DiskFull   bool      `json:"disk_full,omitempty"` // there is no room for what it has to keep
+
+	Uptime time.Duration `json:"uptime,omitempty"` // a duration, because clocks differ
 
 	Reach cluster.Reach `json:"reach"` // of its log
 

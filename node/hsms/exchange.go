@@ -73,6 +73,19 @@ func (o *HSMs) List(ctx context.Context, now bool) Overview {
 	return list(o.h.State(), o.told, func(node string) bool { return o.others.Seen(node).Answers })
 }
 
+// Of asks one node about its HSMs. If it does not answer, the report is its last one, or empty, and current is false.
+func (o *HSMs) Of(ctx context.Context, node string) (r Report, current bool) {
+	if node == o.h.Node {
+		return o.look(ctx, false), true
+	}
+	asked := time.Now()
+	o.ask(ctx, func(other string) bool { return other == node }, Path)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r = o.told[node]
+	return r, !r.Time.Before(asked)
+}
+
 // look is what this node tells. Many may ask at once.
 func (o *HSMs) look(ctx context.Context, now bool) Report {
 	o.looking.Lock()

@@ -23,6 +23,8 @@ type HSM struct {
 	Node         string    `json:"node"`
 	Module       string    `json:"module"`
 	Nickname     string    `json:"nickname,omitempty"`
+	Library      string    `json:"library,omitempty"` // its path; older versions do not report it
+	Version      string    `json:"version,omitempty"` // of the library
 	Manufacturer string    `json:"manufacturer,omitempty"`
 	Model        string    `json:"model,omitempty"`
 	Firmware     string    `json:"firmware,omitempty"`

@@ -40,6 +40,9 @@ func Application(name string) string { return "/applications/" + url.PathEscape(
 // Module is the page of a PKCS#11 module that people have registered.
 func Module(name string) string { return "/hsm/modules/" + url.PathEscape(name) }
 
+// Node is the page of a node of the cluster.
+func Node(name string) string { return "/cluster/nodes/" + url.PathEscape(name) }
+
 func Job(id string) string { return "/jobs/" + url.PathEscape(id) }
 
 func Approval(id string) string { return "/approvals/" + url.PathEscape(id) }
@@ -82,6 +85,7 @@ var Functions = template.FuncMap{
 	"personPath":      Person,
 	"slotPath":        Slot,
 	"modulePath":      Module,
+	"nodePath":        Node,
 	"packagePath":     Package,
 	"jobPath":         Job,
 	"applicationPath": Application,

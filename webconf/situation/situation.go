@@ -58,6 +58,7 @@ type Situation struct {
 	Waiting  []keysync.Waiting // keys that do not travel before a person has said so
 	Turn     uint64            // of Coverage
 	Tasks    []issuing.Task    // certificates that expire or are missing on this node
+	CAs      []issuing.CA      // keys on this node with a valid CA certificate
 
 	backedUp *backedUpCache // nil: see BackedUp
 }
@@ -98,6 +99,7 @@ func (s *Source) Look(m *node.Member) *Situation {
 	}
 	for _, slot := range v.Slots {
 		v.Tasks = append(v.Tasks, m.Issuing.Tasks(slot.Label)...)
+		v.CAs = append(v.CAs, m.Issuing.CAs(slot.Label)...)
 	}
 	v.OwnerEnds = m.Identity.Owner().NotAfter
 	for name, n := range v.State.Nodes {

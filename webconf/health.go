@@ -1,0 +1,134 @@
+package webconf
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// HealthPath is the prefix of the endpoints for load balancers.
+const HealthPath = "/health/"
+
+// healthRoutes need no login, so their answers are fixed words without any name.
+func healthRoutes() []route {
+	return []route{
+		{get, HealthPath + "live", public, live, none},
+		{head, HealthPath + "live", public, live, none},
+		{get, HealthPath + "ready", public, ready, none},
+		{head, HealthPath + "ready", public, ready, none},
+	}
+}
+
+// Health serves the endpoints for load balancers in every state of the node. They call no HSM and no other node.
+func (s *Server) Health() http.Handler {
+	return s.router(healthRoutes(), func(*call) error { return nil }, func(c *call, err error) {
+		status := judge(err).status
+		c.String(status, http.StatusText(status)+"\n")
+	})
+}
+
+func forBalancers(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, HealthPath) }
+
+func live(c *call) error { return c.String(http.StatusOK, "live\n") }
+
+func ready(c *call) error {
+	want, ok := readDemands(c.Request().URL.RawQuery)
+	if !ok {
+		return c.String(http.StatusBadRequest, "the only parameters are slot=NAME and majority=true\n")
+	}
+	if why := c.vitals().lack(want); why != "" {
+		return c.String(http.StatusServiceUnavailable, fmt.Sprintf("not ready: %s\n", why))
+	}
+	return c.String(http.StatusOK, "ready\n")
+}
+
+// demands are what a load balancer requires of a node besides membership.
+type demands struct {
+	slots    []string
+	majority bool
+}
+
+// readDemands refuses unknown parameters: a mistyped one must not weaken the check unnoticed.
+func readDemands(query string) (d demands, ok bool) {
+	values, err := url.ParseQuery(query)
+	if err != nil {
+		return d, false
+	}
+	for name, list := range values {
+		switch {
+		case name == "slot" && !slices.Contains(list, ""):
+			d.slots = list
+		case name == "majority" && slices.Equal(list, []string{"true"}):
+			d.majority = true
+		default:
+			return d, false
+		}
+	}
+	return d, true
+}
+
+// vitals are the facts that readiness is derived from. The zero value is a new node.
+type vitals struct {
+	sealed, member, removed, joined, majority bool
+
+	modules map[string]modules.Health
+	slots   []slots.View
+	overdue []acts.Overdue
+}
+
+func (c *call) vitals() vitals {
+	m := c.m
+	if m == nil {
+		return vitals{sealed: errors.Is(c.alone, nodekey.ErrSealed)}
+	}
+	return vitals{
+		member: true, removed: m.StillMember() != nil, joined: m.State().Nodes[m.Name()].Status == cluster.Connected, majority: m.Cluster.Status().Quorum,
+		modules: m.Node().ModuleHealth(), slots: m.Slots.Here(), overdue: m.Overdue(),
+	}
+}
+
+// lack returns the first reason why the node is not ready, or "".
+func (v vitals) lack(want demands) string {
+	switch {
+	case v.sealed:
+		return "sealed"
+	case !v.member:
+		return "new"
+	case v.removed:
+		return "removed"
+	case !v.joined:
+		return "joining"
+	case want.majority && !v.majority:
+		return "no majority"
+	case slices.ContainsFunc(want.slots, func(label string) bool { return !v.usable(label) }):
+		return "slot not open" // also if there is no such slot
+	case len(want.slots) > 0: // the failure of another HSM is no reason to stop signing with these slots
+		return ""
+	}
+	for _, m := range v.modules {
+		if !m.Up {
+			return "module down"
+		}
+	}
+	return ""
+}
+
+// usable reports whether a slot is open on this node and its HSM responds.
+func (v vitals) usable(label string) bool {
+	open := func(s slots.View) bool {
+		return s.Label == label && s.State == cluster.Active && v.modules[s.Module].Up
+	}
+	hangs := func(o acts.Overdue) bool {
+		return o.What == acts.DueKeys && o.Name == label && o.Cause == acts.CauseHSM
+	}
+	return slices.ContainsFunc(v.slots, open) && !slices.ContainsFunc(v.overdue, hangs)
+}

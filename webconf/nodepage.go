@@ -1,0 +1,86 @@
+package webconf
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// A nodeView is one node of the cluster, as this node knows it.
+type nodeView struct {
+	nodeRow
+	Started  time.Time // by this node's clock; zero: not known
+	Reported time.Time // when the node last reported its modules; zero: never
+	Modules  []nodeModule
+	Apps     []nodeApp
+	HSMPath  string
+}
+
+type nodeModule struct {
+	hsms.HSM
+	Mark words.Mark
+}
+
+type nodeApp struct {
+	App  cluster.App
+	Run  runRow
+	Mark words.Mark
+	Path string // on the console of the node, where it can be restarted
+}
+
+// Restartable reports whether Keyferry can restart the application.
+func (a nodeApp) Restartable() bool { return a.App.Restart.Kind != cluster.RestartNone }
+
+// Uptime is for how long the daemon has been running.
+func (v nodeView) Uptime() string { return words.Span(v.Seen.Last.Sub(v.Started)) }
+
+var unknownMark = words.Mark{Tone: "mute", Icon: "unknown", Word: "Not known"}
+
+func nodePage(c *call) error {
+	name := c.Param("node")
+	if _, ok := c.m.State().Nodes[name]; !ok {
+		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)}
+	}
+	report, current := c.m.HSMs.Of(c.Request().Context(), name)
+	return c.show(page{Name: "node", Title: "Node " + name, Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Data: newNodeView(c.look(), name, report, current)})
+}
+
+// newNodeView shows the state of modules only if the report is current, and that of applications only if the node is online.
+func newNodeView(s *situation.Situation, name string, report hsms.Report, current bool) nodeView {
+	v := nodeView{nodeRow: newNodeRow(s, s.State.Nodes[name]), Reported: report.Time, HSMPath: s.PageOn(name, "/hsm")}
+	if uptime, ok := v.Seen.Uptime(); ok {
+		v.Started = v.Seen.Last.Add(-uptime)
+	}
+	for _, h := range report.HSMs {
+		m := nodeModule{h, words.Mark{Tone: "ok", Icon: "ok", Word: "Running"}}
+		switch {
+		case !v.Seen.Answers || !current:
+			m.Mark, m.Problem = unknownMark, ""
+		case h.Disabled:
+			m.Mark = words.Mark{Tone: "mute", Icon: "none", Word: "Disabled"}
+		case !h.Up || slices.Contains(v.Seen.Health.Modules, h.Module): // which is more recent than the report
+			m.Mark = words.Mark{Tone: "bad", Icon: "bad", Word: "Not running"}
+		}
+		v.Modules = append(v.Modules, m)
+	}
+	for _, app := range slices.Sorted(maps.Keys(s.State.Apps)) {
+		row := newApplicationRow(s, s.State.Apps[app])
+		i := slices.IndexFunc(row.Runs, func(r runRow) bool { return r.Node == name })
+		if i < 0 || !row.On(name) {
+			continue
+		}
+		a := nodeApp{row.App, row.Runs[i], runMark(row.Runs[i]), s.PageOn(name, paths.Application(app))}
+		if !v.Seen.Answers {
+			a.Mark, a.Run = unknownMark, runRow{Node: name, Run: a.Run.Run}
+		}
+		v.Apps = append(v.Apps, a)
+	}
+	return v
+}
