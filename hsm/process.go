@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/child"
 	"golang.org/x/sys/unix"
 )
 
@@ -89,7 +90,7 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	logTo := &lineLog{log: cfg.Log, hush: cfg.hush}
 	cmd.Stderr = logTo
 	cmd.WaitDelay = helperDelay
-	if err := cmd.Start(); err != nil {
+	if err := child.Start(cmd); err != nil {
 		rw.Close()
 		return nil, fmt.Errorf("starting the HSM worker: %w", err)
 	}

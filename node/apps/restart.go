@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/child"
 	"github.com/keyferry/keyferry/node/codefiles"
 )
 
@@ -119,7 +120,10 @@ func runQuietly(cmd *exec.Cmd, lines []byte) error {
 	out := &tail{}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.WaitDelay = 2 * time.Second // a daemon that it starts may keep its output open
-	err := cmd.Run()
+	if err := child.Start(cmd); err != nil {
+		return err
+	}
+	err := cmd.Wait()
 	if err == nil || cmd.ProcessState != nil && cmd.ProcessState.Success() {
 		return nil
 	}

@@ -1,0 +1,41 @@
+// Package child starts programs without the capabilities that the daemon was given for itself.
+package child
+
+import (
+	"fmt"
+	"os/exec"
+	"runtime"
+
+	"golang.org/x/sys/unix"
+)
+
+// Start is cmd.Start, except that the program gets no ambient or inheritable capabilities. A child of root is still root.
+// cmd must not set Pdeathsig, which follows the thread that started it.
+func Start(cmd *exec.Cmd) error {
+	// Capabilities belong to threads, and a child gets those of the thread that forks. The daemon still needs its own,
+	// so one thread gives them up. It stays locked, which makes the runtime discard it with the goroutine.
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread()
+		if err := disinherit(); err != nil {
+			started <- fmt.Errorf("dropping capabilities: %w", err)
+			return
+		}
+		started <- cmd.Start()
+	}()
+	return <-started
+}
+
+// disinherit empties the inheritable set of this thread. The kernel then empties the ambient set, too.
+func disinherit() error {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var sets [2]unix.CapUserData
+	if err := unix.Capget(&header, &sets[0]); err != nil {
+		return err
+	}
+	if sets[0].Inheritable == 0 && sets[1].Inheritable == 0 {
+		return nil // a sandbox may forbid capset
+	}
+	sets[0].Inheritable, sets[1].Inheritable = 0, 0
+	return unix.Capset(&header, &sets[0])
+}
