@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/internal/acl"
 )
 
 // A Place is a destination for backups. A backup counts once it was read again from there, byte by byte. Nothing that is there is
@@ -99,7 +100,7 @@ func secretFile(setting, path string) ([]byte, error) {
 	if info.IsDir() {
 		return nil, fmt.Errorf("%s is a directory: set %s to a file", path, setting)
 	}
-	if info.Mode().Perm()&0o077 != 0 {
+	if !acl.Private(f, info.Mode()) {
 		return nil, fmt.Errorf("other users can read %s: run \"chmod 600 %[1]s\"", path)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, 64<<10))
