@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
 	"golang.org/x/sys/unix"
@@ -25,11 +26,15 @@ type Files struct {
 	Dir   string // "" where the node has none
 	node  string // whose it is
 	write func(place string, write func() error) error
+
+	// The files that this process wrote stay open, by path: it may be unable to open one that it has given away.
+	mu      sync.Mutex
+	written map[string]*os.File
 }
 
 // New is the directory of a node. Each write goes through write, with the name of its place in docs/writes.md.
 func New(dir, node string, write func(place string, write func() error) error) *Files {
-	return &Files{dir, node, write}
+	return &Files{Dir: dir, node: node, write: write, written: map[string]*os.File{}}
 }
 
 // ownerMark is a file that says which node a directory belongs to. Whatever else is in a directory with
@@ -178,7 +183,11 @@ func (c *Files) claim(fd int) error {
 	if len(names) > 0 {
 		return fmt.Errorf("%s contains files that Keyferry did not create: set codes_dir to a directory for Keyferry only", c.Dir)
 	}
-	return c.putAt(fd, ownerMark, []byte(c.node), os.Getuid(), os.Getgid(), 0o600)
+	f, err := c.putAt(fd, ownerMark, []byte(c.node), access{os.Getuid(), os.Getgid(), 0o600})
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }
 
 // Put writes the code of a slot for an application, unless it is there just so.
@@ -204,19 +213,38 @@ func (c *Files) Put(app, slot string, code []byte, d cluster.Delivery, write fun
 	if err := private(dir, filepath.Join(c.Dir, app), true); err != nil {
 		return err
 	}
-	if isAt(dir, fileName(slot), code, uid, gid, uint32(mode)) {
+	path, readers := c.Path(app, slot), access{uid, gid, fs.FileMode(mode)}
+	if c.isAt(dir, path, code, readers) {
 		return nil
 	}
+	// Each write is audited, and a failed one is repeated every few seconds. So try with an empty file first.
+	f, err := createAt(dir, halfWritten, nil, readers)
+	unix.Unlinkat(dir, halfWritten, 0)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	f.Close()
 	return write(func() error {
-		err := c.putAt(dir, fileName(slot), code, uid, gid, uint32(mode))
-		if errors.Is(err, unix.EPERM) {
-			return fmt.Errorf("%s: Keyferry runs as user %d, which cannot give a file to user %d and group %d: run it as root or with CAP_CHOWN", c.Path(app, slot), os.Getuid(), uid, gid)
-		}
+		f, err := c.putAt(dir, fileName(slot), code, readers)
 		if err != nil {
-			return fmt.Errorf("%s: %w", c.Path(app, slot), err)
+			return fmt.Errorf("%s: %w", path, err)
 		}
+		c.remember(path, f)
 		return nil
 	})
+}
+
+// remember closes the file that was at path, and keeps f, if any, in its place.
+func (c *Files) remember(path string, f *os.File) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if old := c.written[path]; old != nil {
+		old.Close()
+		delete(c.written, path)
+	}
+	if f != nil {
+		c.written[path] = f
+	}
 }
 
 // There tells whether a file with the code of a slot is there for an application.
@@ -256,7 +284,9 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 			} else if rerr := unix.Unlinkat(dir, file, 0); rerr != nil {
 				err = errors.Join(err, rerr)
 			} else {
-				removed = append(removed, filepath.Join(c.Dir, app, file))
+				path := filepath.Join(c.Dir, app, file)
+				c.remember(path, nil)
+				removed = append(removed, path)
 			}
 		}
 		unix.Close(dir)
@@ -270,47 +300,61 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 // halfWritten is the name of a file until it is whole.
 const halfWritten = ".new"
 
-// putAt writes a file whole or not at all. It is nobody else's before it has its owner and mode.
-func (c *Files) putAt(dir int, name string, content []byte, uid, gid int, mode uint32) error {
-	unix.Unlinkat(dir, halfWritten, 0) // of a run that ended in between
-	err := c.write("pin-source written", func() error { return createAt(dir, halfWritten, content, uid, gid, mode) })
+// putAt writes a file whole or not at all, and returns it open. It is nobody else's before it has its owner and mode.
+func (c *Files) putAt(dir int, name string, content []byte, readers access) (f *os.File, err error) {
+	err = c.write("pin-source written", func() (err error) {
+		f, err = createAt(dir, halfWritten, content, readers)
+		return err
+	})
 	if err == nil {
 		err = c.write("pin-source placed", func() error { return unix.Renameat(dir, halfWritten, dir, name) })
 	}
 	if err != nil {
+		f.Close() // may be nil
 		unix.Unlinkat(dir, halfWritten, 0)
+		return nil, err
 	}
-	return err
+	return f, nil
 }
 
-func createAt(dir int, name string, content []byte, uid, gid int, mode uint32) error {
-	fd, err := unix.Openat(dir, name, unix.O_CREAT|unix.O_EXCL|unix.O_WRONLY|noLink, 0o600)
+func createAt(dir int, name string, content []byte, readers access) (*os.File, error) {
+	unix.Unlinkat(dir, name, 0) // of a run that ended in between
+	fd, err := unix.Openat(dir, name, unix.O_CREAT|unix.O_EXCL|unix.O_RDWR|noLink, 0o600)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	f := os.NewFile(uintptr(fd), name)
-	_, err = f.Write(content)
-	if err == nil {
-		err = unix.Fchown(fd, uid, gid)
+	if _, err = f.Write(content); err == nil {
+		err = readers.grant(f)
 	}
-	if err == nil {
-		err = unix.Fchmod(fd, mode)
+	if err != nil {
+		f.Close()
+		return nil, err
 	}
-	return errors.Join(err, f.Close())
+	return f, nil
 }
 
-// isAt tells whether a file is there with just this content, owner, group and mode.
-func isAt(dir int, name string, content []byte, uid, gid int, mode uint32) bool {
-	var st unix.Stat_t
-	if err := unix.Fstatat(dir, name, &st, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+// isAt reports whether the file at path, which is in dir, has just this content and these readers.
+func (c *Files) isAt(dir int, path string, content []byte, readers access) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var f *os.File
+	switch fd, err := unix.Openat(dir, filepath.Base(path), unix.O_RDONLY|unix.O_NONBLOCK|noLink, 0); {
+	case err == nil:
+		f = os.NewFile(uintptr(fd), path)
+		defer f.Close()
+	case errors.Is(err, unix.EACCES) && c.written[path] != nil:
+		f = c.written[path] // if another file has replaced it, it has no name any more, which granted notices
+	default:
 		return false
 	}
-	if st.Mode != unix.S_IFREG|mode || int(st.Uid) != uid || int(st.Gid) != gid || st.Nlink != 1 {
+	if !readers.granted(f) {
 		return false
 	}
-	b, err := readAt(dir, name, len(content)+1)
+	b := make([]byte, len(content)+1)
 	defer clear(b)
-	return err == nil && subtle.ConstantTimeCompare(b, content) == 1
+	n, _ := f.ReadAt(b, 0) // ends with io.EOF
+	return subtle.ConstantTimeCompare(b[:n], content) == 1
 }
 
 // readAt reads a file of at most limit bytes.
