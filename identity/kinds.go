@@ -42,7 +42,7 @@ func sortOut(b *pem.Block) ([]*pem.Block, error) {
 	case bytes.HasPrefix(content, beginsPKCS7):
 		return inPKCS7(b.Bytes)
 	case bytes.HasPrefix(content, beginsPKCS12):
-		return nil, errors.New("this is a PKCS #12 file, which contains a private key: export only the certificate")
+		return nil, ErrPKCS12
 	case bytes.HasPrefix(content, beginsKey0), bytes.HasPrefix(content, beginsKey1):
 		b.Type = typePrivateKey
 	default:

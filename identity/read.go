@@ -27,6 +27,9 @@ const (
 
 var errEmpty = errors.New("the file is empty")
 
+// ErrPKCS12 means that a file is in PKCS #12, which this package does not open.
+var ErrPKCS12 = errors.New("this is a PKCS #12 file, which contains a private key: export only the certificate")
+
 // Text is a text file in UTF-8 with line feeds, without a byte-order mark. Editors on Windows add one, or write UTF-16,
 // which is told by the mark or by the zero byte in its first character.
 func Text(b []byte) ([]byte, error) {
@@ -72,7 +75,7 @@ func CertificatesDER(b []byte) ([][]byte, error) { return only(typeCertificate, 
 // PEM is a file as people save it in the plain PEM that crypto/tls reads, keys included. What is in no known form is returned
 // as it is.
 func PEM(b []byte) []byte {
-	found, _ := objects(b)
+	found, _ := Objects(b)
 	if len(found) == 0 {
 		return b
 	}
@@ -87,7 +90,7 @@ func PEM(b []byte) []byte {
 
 // only finds the objects of one kind in a file. Requests, lists and parameters beside them do no harm; private keys do.
 func only(want string, b []byte) ([][]byte, error) {
-	found, err := objects(b)
+	found, err := Objects(b)
 	if err != nil {
 		return nil, err
 	}
@@ -135,14 +138,14 @@ func called(kind string) string {
 
 var (
 	pemBegin = regexp.MustCompile(`-----BEGIN [^-\n]+-----`)
-	pemLine  = regexp.MustCompile(`-----(BEGIN|END) [^-\n]+-----`)
+	pemLine  = regexp.MustCompile(`(-----(?:BEGIN|END) [^-\n]+-----)\s*`) // an empty line would hide the headers of an encrypted key
 	// Mail programs quote and indent lines, and write "=" as "=3D"; JSON has "\n".
 	pemQuoted = regexp.MustCompile(`(?m)^[ \t>]+`)
 	pemMarks  = strings.NewReplacer("=3D", "=", `\n`, "\n", "\u00a0", " ", "\u200b", "")
 )
 
-// objects finds what is in a file, labelled by what it is. With an error come those that can be read.
-func objects(b []byte) ([]*pem.Block, error) {
+// Objects finds what is in a file as people save it, labelled by what it is. With an error come those that can be read.
+func Objects(b []byte) ([]*pem.Block, error) {
 	if isDER(b) {
 		return inDER(b)
 	}
@@ -155,7 +158,7 @@ func objects(b []byte) ([]*pem.Block, error) {
 	if begun == 0 {
 		return withoutLabel(text)
 	}
-	text = pemQuoted.ReplaceAll(pemLine.ReplaceAll(text, []byte("\n$0\n")), nil)
+	text = pemQuoted.ReplaceAll(pemLine.ReplaceAll(text, []byte("\n$1\n")), nil)
 	var list []*pem.Block
 	var errs []error
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
