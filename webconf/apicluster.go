@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -24,7 +25,8 @@ type statusAnswer struct {
 	Member      bool                `json:"member"`
 	Cluster     clusterName         `json:"cluster,omitzero"`
 	WebConf     string              `json:"webconf,omitempty"`
-	Fingerprint string              `json:"fingerprint,omitempty"`
+	Fingerprint string              `json:"fingerprint,omitempty"` // of the node's own certificate
+	Console     webcert.Status      `json:"console_certificate,omitzero"`
 	Removed     time.Time           `json:"removed,omitzero"` // since when the node knows that it was removed from the cluster
 	Left        *node.LeftBehind    `json:"left,omitempty"`   // how it was left behind, where that is why
 	Quorum      bool                `json:"quorum"`
@@ -71,6 +73,7 @@ type slotCount struct {
 func apiStatus(c *call) (statusAnswer, error) {
 	n := c.srv.node
 	a := statusAnswer{Node: n.Name(), Version: n.Version(), Uptime: n.Uptime().Round(time.Millisecond).Seconds(), Nodes: []nodeAnswer{}, Problems: []situation.Problem{}, Keys: coverage.Summary{Alone: []string{}}, Sealing: n.Sealing()}
+	a.Console = c.srv.certificate.Status()
 	if c.m == nil {
 		return a, nil
 	}
@@ -117,6 +120,9 @@ func apiInit(c *call, q struct {
 		f, err = c.srv.node.FoundUnder(c.Request().Context(), c.actor, q.Name, *under)
 	} else {
 		f, err = c.srv.node.Found(c.Request().Context(), c.actor, q.Name)
+	}
+	if err == nil {
+		f.Fingerprint, err = c.srv.fingerprintAtURL()
 	}
 	return f, said(err)
 }
@@ -255,24 +261,25 @@ type firstCodeAnswer struct {
 	Code        string `json:"code"`
 	Fingerprint string `json:"fingerprint"` // of the certificate that a browser shows
 	WebConf     string `json:"webconf"`
-	For         string `json:"for"` // "administrator", or "node" where it is to become a member first
+	For         string `json:"for"`             // "administrator", or "node" where it is to become a member first
+	Proxy       bool   `json:"proxy,omitempty"` // the browser may show the certificate of a reverse proxy instead
 }
 
 // apiFirstCode makes a new one-time code: for the first administrator, or on a node that belongs to no
 // cluster for a browser that is to change this.
 func apiFirstCode(c *call, _ struct{}) (firstCodeAnswer, error) {
-	a := firstCodeAnswer{WebConf: c.srv.node.WebURL(), For: "node"}
-	newCode, fingerprint := c.srv.node.Entrance().NewCode, c.srv.node.Entrance().Fingerprint
+	a := firstCodeAnswer{WebConf: c.srv.node.WebURL(), For: "node", Proxy: len(c.srv.trusted()) > 0}
+	newCode := c.srv.node.Entrance().NewCode
 	if !errors.Is(c.alone, node.ErrNotMember) {
 		if err := c.authorize(cluster.MayManageAccounts, cluster.AnySlot); err != nil {
 			return a, err
 		}
-		a.For, newCode, fingerprint = "administrator", c.m.Accounts.NewFirstCode, c.m.Fingerprint
+		a.For, newCode = "administrator", c.m.Accounts.NewFirstCode
 	}
 	var err error
 	if a.Code, err = newCode(); err != nil {
 		return a, said(err)
 	}
-	a.Fingerprint, err = fingerprint()
+	a.Fingerprint, err = c.srv.fingerprintAtURL()
 	return a, err
 }

@@ -33,8 +33,8 @@ func (c *call) credential() (q signing.Credential) {
 	r := c.Request()
 	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
 		q.Token = strings.TrimSpace(token)
-	} else if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-		q.Certificate = r.TLS.PeerCertificates[0].Raw
+	} else if cert := c.clientCertificate(); cert != nil {
+		q.Certificate = cert.Raw
 	}
 	return q
 }

@@ -75,6 +75,7 @@ func coverageEvents(c *call) error {
 	}
 	h := c.Response().Header()
 	h.Set("Content-Type", "text/event-stream")
+	h.Set("X-Accel-Buffering", "no") // or nginx would hold the events back
 	c.Response().WriteHeader(http.StatusOK)
 	if err := c.event(": listening\n\n"); err != nil {
 		return nil // the page is gone, and nobody is there to be told

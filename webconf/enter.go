@@ -107,7 +107,7 @@ func logout(c *call) error {
 }
 
 type setupView struct {
-	Fingerprint string
+	Fingerprint string // empty behind a proxy
 	Cluster     string
 }
 
@@ -120,7 +120,7 @@ func setupPage(c *call) error {
 }
 
 func showSetup(c *call, f *form) error {
-	fingerprint, err := c.m.Fingerprint()
+	fingerprint, err := c.shownFingerprint()
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -24,6 +25,9 @@ type identityView struct {
 
 	Next    *node.Certificate // of the owner that replaces the present one
 	Awaited []string          // nodes that it has not certified yet
+
+	Console webcert.Status // of this node
+	Serves  bool           // the console's certificate from files is in use
 }
 
 // Pairs is how many trusts there can be.
@@ -58,7 +62,10 @@ const mostMatrix = 20
 func identityPage(c *call) error { return showIdentity(c, newForm("trust", nil)) }
 
 func showIdentity(c *call, f *form) error {
-	return c.show(page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Form: f, Data: newIdentityView(c.m.Name(), c.m.Identities())})
+	v := newIdentityView(c.m.Name(), c.m.Identities())
+	v.Console = c.look().Console
+	v.Serves = v.Console.Serves(c.look().Now)
+	return c.show(page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Form: f, Data: v})
 }
 
 func newIdentityView(here string, ids node.Identities) identityView {

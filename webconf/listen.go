@@ -1,6 +1,8 @@
 package webconf
 
 import (
+	"context"
+	"crypto/tls"
 	"log/slog"
 	"net"
 	"net/http"
@@ -14,8 +16,8 @@ import (
 func (s *Server) HTTPServer() *http.Server {
 	return &http.Server{
 		Handler:           s.Handler(),
-		ConnContext:       s.ConsoleContext,
-		TLSConfig:         s.TLS(),
+		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return withGuest(s.ConsoleContext(ctx, c), c) },
+		TLSConfig:         s.consoleTLS(),
 		ReadHeaderTimeout: headTime,
 		ReadTimeout:       uploadTime,
 		WriteTimeout:      uploadTime,
@@ -41,7 +43,7 @@ type crowd struct {
 type guest struct {
 	net.Conn
 	crowd *crowd
-	from  netip.Prefix
+	from  netip.Prefix // under crowd.mu
 }
 
 // Crowd bounds the connections that a listener accepts.
@@ -91,12 +93,46 @@ func (g *guest) Close() error {
 func (c *crowd) leave(g *guest) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	list := c.open[g.from]
-	if i := slices.Index(list, g); i >= 0 {
+	if c.remove(g) {
 		c.all--
-		c.open[g.from] = slices.Delete(list, i, i+1)
 	}
-	if len(c.open[g.from]) == 0 {
+}
+
+// remove reports whether the connection was still open.
+func (c *crowd) remove(g *guest) bool {
+	list := c.open[g.from]
+	i := slices.Index(list, g)
+	if i < 0 {
+		return false
+	}
+	if c.open[g.from] = slices.Delete(list, i, i+1); len(list) == 1 {
 		delete(c.open, g.from)
+	}
+	return true
+}
+
+type guestKey struct{}
+
+// withGuest lets requests find their connection in a crowd.
+func withGuest(ctx context.Context, c net.Conn) context.Context {
+	if t, ok := c.(*tls.Conn); ok {
+		c = t.NetConn()
+	}
+	return context.WithValue(ctx, guestKey{}, c)
+}
+
+// countFor counts the connection of a proxy for the client whose request it carries.
+func countFor(r *http.Request, client netip.Addr) {
+	if g, ok := r.Context().Value(guestKey{}).(*guest); ok {
+		g.crowd.move(g, network(client.String()))
+	}
+}
+
+func (c *crowd) move(g *guest, to netip.Prefix) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if g.from != to && c.remove(g) {
+		g.from = to
+		c.open[to] = append(c.open[to], g)
 	}
 }

@@ -60,12 +60,14 @@ var (
 	gaugeCAExpiry = gauge("ca_certificate_expiry_timestamp_seconds", "When the first of the valid CA certificates in the slot expires. Left out if there is none, or if the slot has not been open on this node since the daemon started.", "slot")
 	gaugeRenewals = gauge("slot_certificates", "Keys of the slot on this node whose certificate is due for renewal (expiring) or has expired in the last 30 days (expired). Left out if there are none.", "slot", "state")
 
+	gaugeConsoleCertificate = gauge("console_certificate_expiry_timestamp_seconds", "When the console's certificate from files expires; 0 if the files have not been usable since the start. Left out if none is configured.")
+
 	counterSigned  = gauge("signatures_total", "Signatures that this node has created for the signing client since it started.", "client")
 	counterRefused = gauge("signing_refused_total", "Requests for signatures that this node has refused since it started, by the code of the error. client is empty where the credentials are not known.", "client", "code")
 	counters       = []*prometheus.Desc{counterSigned, counterRefused}
 
 	allGauges = []*prometheus.Desc{gaugeInfo, gaugeSealed, gaugeMember, gaugeProblems, gaugeQuorum, gaugeLeader, gaugeAnswers, gaugeSeat, gaugeOverdue, gaugeUnlisted, gaugeReady, gaugeStays, gaugeWanted, gaugeKeys, gaugeAlone, gaugeGap, gaugePackages, gaugeBackup, gaugeBackedUp, gaugeDrill, gaugeRestored, gaugeComplete,
-		gaugeUptime, gaugeModule, gaugeProblem, gaugeInterval, gaugeCodeAge, gaugeExpiry, gaugeCAExpiry, gaugeRenewals}
+		gaugeUptime, gaugeModule, gaugeProblem, gaugeInterval, gaugeCodeAge, gaugeExpiry, gaugeCAExpiry, gaugeRenewals, gaugeConsoleCertificate}
 )
 
 func gauge(name, help string, labels ...string) *prometheus.Desc {
@@ -116,6 +118,11 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 func (s *Server) measure(put measured) {
 	put(gaugeInfo, 1, s.node.Name(), s.node.Version())
 	put(gaugeUptime, s.node.Uptime().Seconds())
+	if status := s.certificate.Status(); status.Certificate != nil {
+		put(gaugeConsoleCertificate, float64(status.Certificate.Expires.Unix()))
+	} else if status.File != "" {
+		put(gaugeConsoleCertificate, 0)
+	}
 	m, err := s.node.Member()
 	put(gaugeSealed, truth(errors.Is(err, nodekey.ErrSealed)))
 	member := err == nil && m.StillMember() == nil

@@ -27,6 +27,7 @@ type clusterView struct {
 	Votes       coverage.Votes
 	Fingerprint string
 	Ends        time.Time // of this node's TLS certificate
+	FromFiles   bool      // the console has another one
 	Invites     []inviteRow
 	Invitation  *node.Invitation // just made, and shown once
 	Waits       string           // for whose approval it waits
@@ -101,6 +102,7 @@ const entryTime = 10 * time.Minute
 func showCluster(c *call, f *form, made *node.Invitation, waits ...string) error {
 	v := newClusterView(c.look())
 	v.Fingerprint, _ = c.m.Fingerprint() // without one there is no console
+	v.FromFiles = c.look().Console.Serves(c.look().Now)
 	v.Waits = strings.Join(waits, " ")
 	v.Invitation, v.OwnerEnds = made, c.look().OwnerEnds
 	p := page{Name: "cluster", Title: "Cluster " + v.Name, Nav: "/cluster", Form: f}

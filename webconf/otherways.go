@@ -109,9 +109,10 @@ func passkeyLogin(c *call) error {
 // A certificateView is a client certificate that the browser has shown on this connection.
 type certificateView struct{ Account, Subject string }
 
-// clientCertificate is what the browser has shown on this connection; nil when it is nothing.
+// clientCertificate is what the browser has shown on this connection; nil when it is nothing. A certificate of a proxy
+// says nothing about its clients.
 func (c *call) clientCertificate() *x509.Certificate {
-	if t := c.Request().TLS; t != nil && len(t.PeerCertificates) > 0 {
+	if t := c.Request().TLS; t != nil && len(t.PeerCertificates) > 0 && !c.forwarded() {
 		return t.PeerCertificates[0]
 	}
 	return nil

@@ -8,8 +8,11 @@ import (
 	"net/http"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/proxies"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -21,6 +24,8 @@ import (
 type Config struct {
 	Node *node.Node
 	Log  *slog.Logger // nil: no log
+
+	Certificate *webcert.Store // of the console, from files; nil: it has only the node's own
 
 	Reloader Reloader // nil: there is no configuration file
 }
@@ -41,6 +46,9 @@ type Server struct {
 	streams  streams
 	running  context.Context // ends with EndStreams
 	stop     context.CancelFunc
+
+	certificate *webcert.Store
+	proxies     atomic.Pointer[proxies.Trusted]
 }
 
 // New prepares the console. It fails only where the program was built from broken templates.
@@ -50,6 +58,9 @@ func New(cfg Config) (*Server, error) {
 	}
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
+	}
+	if cfg.Certificate == nil {
+		cfg.Certificate = webcert.NewStore(cfg.Node.Name(), cfg.Node.WebURL(), cfg.Log)
 	}
 	files, err := newStatic()
 	if err != nil {
@@ -64,18 +75,22 @@ func New(cfg Config) (*Server, error) {
 		sessions: newSessionStore(cfg.Node.Name()), starts: newSessionStore("start-" + cfg.Node.Name()), tries: newThrottle(), begun: newBegun(),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
+	s.certificate, s.now.Console = cfg.Certificate, cfg.Certificate
 	s.sessions.idle = s.sessionIdle
 	cfg.Node.KeepSessions(sessionKeeper{s})
 	return s, nil
 }
 
-// Handler is the console, to be served with the settings of TLS. A node that belongs to no cluster has only
+// Handler is the console, to be served as HTTPServer does. A node that belongs to no cluster has only
 // the pages that change this.
 func (s *Server) Handler() http.Handler {
 	console, start := secure.New(headers()).Handler(s.router(consoleRoutes(), (*call).fromBrowser, errorPage)), s.startHandler()
 	programs := s.router(signRoutes(), (*call).fromProgram, apiError)
 	health := s.Health()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if client, forwarded := s.trusted().Client(r); forwarded {
+			countFor(r, client)
+		}
 		if forBalancers(r) {
 			health.ServeHTTP(w, r)
 			return
@@ -134,7 +149,7 @@ func headers() secure.Options {
 // router builds an Echo from a table of routes. who finds out who asks; fail answers what went wrong.
 func (s *Server) router(routes []route, who func(*call) error, fail func(*call, error)) *echo.Echo {
 	e := echo.New()
-	e.IPExtractor = echo.ExtractIPDirect() // never from a header that anybody can write
+	e.IPExtractor = s.clientAddress
 	e.HTTPErrorHandler = func(err error, ec echo.Context) {
 		c, ok := ec.Get(callKey).(*call)
 		if !ok {
@@ -195,6 +210,8 @@ func (s *Server) recovered(next echo.HandlerFunc) echo.HandlerFunc {
 // each other.
 func (s *Server) sameOrigin(next echo.HandlerFunc) echo.HandlerFunc {
 	protection := http.NewCrossOriginProtection()
+	// Without Sec-Fetch-Site, Origin is compared with Host, which proxies rewrite. A node without a valid URL has no such origin.
+	_ = protection.AddTrustedOrigin(originOf(s.node.WebURL()))
 	return func(ec echo.Context) error {
 		if err := protection.Check(ec.Request()); err != nil {
 			return fmt.Errorf("%w: %w", errCrossOrigin, err)

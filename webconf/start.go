@@ -62,8 +62,8 @@ func (s *Server) startHandler() http.Handler {
 	return secure.New(h).Handler(s.router(startRoutes(), (*call).fromStart, startError))
 }
 
-// TLS is how the console is served: with the certificate that the node has in its cluster, or with one of its
-// own while it belongs to none.
+// TLS serves the certificate that the node has in its cluster, or one of its own while it belongs to none. It never
+// serves the console's certificate from files.
 func (s *Server) TLS() *tls.Config {
 	c := &tls.Config{
 		MinVersion: tls.VersionTLS12,
@@ -130,7 +130,7 @@ func startError(c *call, err error) {
 
 type startView struct {
 	Node, Version, Peer, Web, Module string
-	Fingerprint                      string // of the certificate that the browser shows now
+	Fingerprint                      string // of the certificate that the browser shows now; empty behind a proxy
 	Entered                          bool
 	Entry                            node.Entry
 	Failed                           string // why the last attempt ended
@@ -139,9 +139,10 @@ type startView struct {
 }
 
 type doneView struct {
-	Node, Cluster, Account, Fingerprint string
-	Founding, Running                   bool
-	Warning                             string // what was not done
+	Node, Cluster, Account string
+	Fingerprint            string // of the certificate that the browser gets next; empty if that does not change
+	Founding, Running      bool
+	Warning                string // what was not done
 }
 
 // startPage is where the first start stands: the code, the choice, the progress, or the end.
@@ -170,7 +171,7 @@ func showStart(c *call, f *form) error {
 		v.Failed = words.Sentence(said(now.Err).Error())
 	}
 	var err error
-	if v.Fingerprint, err = e.Fingerprint(); err != nil {
+	if v.Fingerprint, err = c.shownFingerprint(); err != nil {
 		return err
 	}
 	return c.show(page{Name: "start", Title: "This node does not belong to a cluster yet", Form: f, Data: v})
@@ -179,10 +180,11 @@ func showStart(c *call, f *form) error {
 type enteringView struct {
 	node.Entry
 	Fingerprint string // of the certificate that new connections get; empty while it is the first start's
+	Keeps       bool   // the browser gets the same certificate as before
 }
 
 func showEntering(c *call, e node.Entry) error {
-	v, title := enteringView{Entry: e}, "Joining the cluster"
+	v, title := enteringView{Entry: e, Keeps: c.keepsCertificate()}, "Joining the cluster"
 	switch {
 	case e.Founding:
 		title = "Creating the cluster"
@@ -203,9 +205,11 @@ func showDone(c *call, now node.Entry) error {
 			v.Warning = words.Sentence(said(now.Err).Error())
 		}
 	}
-	var err error
-	if v.Fingerprint, err = c.m.Fingerprint(); err != nil {
-		return err
+	if !c.keepsCertificate() {
+		var err error
+		if v.Fingerprint, err = c.m.Fingerprint(); err != nil {
+			return err
+		}
 	}
 	return c.show(page{Name: "entered", Title: "This node is now in cluster " + v.Cluster, Data: v})
 }

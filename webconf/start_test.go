@@ -236,7 +236,7 @@ func startPages(text string) (list []page) {
 	list = append(list, page{Name: "leaving", Title: "One moment"})
 	for _, founding := range []bool{false, true} {
 		list = append(list, page{Name: "entering", Title: "Enter", Refresh: 2, Data: enteringView{Entry: node.Entry{Founding: founding, Stage: cluster.Initializing}}},
-			page{Name: "entering", Title: "Enter", Refresh: 2, Data: enteringView{node.Entry{Founding: founding, Stage: cluster.Connecting}, "AA:BB"}},
+			page{Name: "entering", Title: "Enter", Refresh: 2, Data: enteringView{node.Entry{Founding: founding, Stage: cluster.Connecting}, "AA:BB", founding}},
 			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Account: text, Fingerprint: "AA:BB", Founding: founding}},
 			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Founding: founding, Warning: text}},
 			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Running: true}})

@@ -59,6 +59,7 @@ func (a *app) firstCodeCommand() *cobra.Command {
 		Fingerprint string `json:"fingerprint"`
 		WebConf     string `json:"webconf"`
 		For         string `json:"for"`
+		Proxy       bool   `json:"proxy,omitempty"`
 	}
 	return a.dataFlag(&cobra.Command{
 		Use:   "first-code",
@@ -71,6 +72,9 @@ valid for 24 hours and replaces the previous one.`,
 		RunE: send(a, "/first-code", nil, func(f firstCode, row func(...any)) {
 			row("WebConf", f.WebConf)
 			row("TLS fingerprint", f.Fingerprint)
+			if f.Proxy {
+				row("Reverse proxy", "if it terminates TLS, the browser shows its certificate instead")
+			}
 			row("One-time code", f.Code)
 			if f.For == "node" {
 				row("Valid for", "creating a cluster or joining one, in a browser")

@@ -53,6 +53,8 @@ func (d *daemon) parts() []part {
 	return []part{
 		d.prepareLog,
 		d.prepareNode,
+		d.prepareCertificate,
+		d.prepareProxies,
 	}
 }
 
@@ -63,6 +65,15 @@ func (d *daemon) prepareLog(cfg config.File) (func(), error) {
 
 func (d *daemon) prepareNode(cfg config.File) (func(), error) {
 	return func() { d.node.Reconfigure(cfg.Node(version())) }, nil
+}
+
+func (d *daemon) prepareCertificate(cfg config.File) (func(), error) {
+	return d.webCert.Prepare(cfg.WebConf.Files())
+}
+
+func (d *daemon) prepareProxies(cfg config.File) (func(), error) {
+	trusted, err := cfg.WebConf.Proxies()
+	return func() { d.web.TrustProxies(trusted) }, err
 }
 
 // configure gives the parts their settings at the start.

@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -56,6 +57,7 @@ type daemon struct {
 	node    *node.Node
 	web     *webconf.Server
 	metrics *metricsServer
+	webCert *webcert.Store
 
 	reloading sync.Mutex  // held while settings or the status for systemd change
 	cfg       config.File // in effect
@@ -96,10 +98,14 @@ func serve(ctx context.Context, path string, logTo io.Writer, tests ...func(*nod
 		return err
 	}
 	defer d.node.Close()
-	if d.web, err = webconf.New(webconf.Config{Node: d.node, Log: d.log, Reloader: d}); err != nil {
+	d.webCert = webcert.NewStore(d.node.Name(), d.node.WebURL(), d.log)
+	if d.web, err = webconf.New(webconf.Config{Node: d.node, Log: d.log, Reloader: d, Certificate: d.webCert}); err != nil {
 		return err
 	}
 	d.configure()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go d.webCert.Watch(ctx)
 	return d.listen(ctx, hangup)
 }
 

@@ -3,9 +3,11 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -24,11 +26,12 @@ type status struct {
 		ID   string `json:"id"`
 		Name string `json:"name"`
 	} `json:"cluster"`
-	WebConf     string `json:"webconf"`
-	Fingerprint string `json:"fingerprint"`
-	Quorum      bool   `json:"quorum"`
-	Leader      string `json:"leader"`
-	Role        string `json:"role"`
+	WebConf     string         `json:"webconf"`
+	Fingerprint string         `json:"fingerprint"`
+	Console     webcert.Status `json:"console_certificate,omitzero"`
+	Quorum      bool           `json:"quorum"`
+	Leader      string         `json:"leader"`
+	Role        string         `json:"role"`
 	Nodes       []struct {
 		Name    string  `json:"name"`
 		Status  string  `json:"status"`
@@ -103,6 +106,12 @@ func (a *app) statusCommand() *cobra.Command {
 				return
 			}
 			row("Stored codes", "encrypted with "+s.Sealing.Where)
+			if c := s.Console.Certificate; s.Console.Serves(time.Now()) {
+				row("Console certificate", fmt.Sprintf("for %s, expires %s, fingerprint %s", strings.Join(c.Names, ", "), ago(c.Expires), c.Fingerprint))
+			}
+			if e := s.Console.Refused; e != nil && !s.Member { // a member lists it as a problem
+				row("Console certificate", e.Error())
+			}
 			if !s.Member {
 				row("Cluster", "none. To set up this node in a browser, run \"keyferry first-code\". Or run \"keyferry init\" on the first node, and \"keyferry join\" on all others")
 				return

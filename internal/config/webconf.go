@@ -1,10 +1,14 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
+	"path/filepath"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/proxies"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -14,6 +18,22 @@ type WebConf struct {
 	URL    string `toml:"url" comment:"https URL that people open"`
 
 	PasskeyDomain string `toml:"passkey_domain,omitempty" comment:"common domain of all WebConf URLs in the cluster, for passkeys"`
+
+	Certificate    string   `toml:"certificate,omitempty" reload:"true" comment:"file with a TLS certificate for the console and its issuers, read again when it changes; default: the node's own certificate"`
+	Key            string   `toml:"key,omitempty" reload:"true" comment:"file with the unencrypted key of that certificate; default: the file of the certificate"`
+	TrustedProxies []string `toml:"trusted_proxies,omitempty" reload:"true" comment:"IP addresses and networks of reverse proxies whose X-Forwarded-For is used; default: none"`
+}
+
+// Files returns where the console's certificate is.
+func (c *WebConf) Files() webcert.Files { return webcert.Files{Certificate: c.Certificate, Key: c.Key} }
+
+// Proxies returns the trusted proxies.
+func (c *WebConf) Proxies() (proxies.Trusted, error) {
+	t, err := proxies.Parse(c.TrustedProxies)
+	if err != nil {
+		return nil, fmt.Errorf("webconf.trusted_proxies: %w", err)
+	}
+	return t, nil
 }
 
 func (c *WebConf) check() error {
@@ -25,5 +45,14 @@ func (c *WebConf) check() error {
 			return fmt.Errorf("webconf.passkey_domain: %w", err)
 		}
 	}
-	return nil
+	switch {
+	case c.Certificate == "" && c.Key != "":
+		return errors.New("webconf.key is set, but webconf.certificate is missing")
+	case c.Certificate != "" && !filepath.IsAbs(c.Certificate):
+		return errors.New("webconf.certificate must be the absolute path of a file")
+	case c.Key != "" && !filepath.IsAbs(c.Key): // not quoted, because it may be the key itself
+		return errors.New("webconf.key must be the absolute path of a file")
+	}
+	_, err := c.Proxies()
+	return err
 }

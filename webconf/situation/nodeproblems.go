@@ -28,7 +28,7 @@ func (v *Situation) identityProblems() []Problem {
 		}
 		say(identityExpires.of(name, ""), "The identity certificate of ", name, v.IdentityEnds[name], remedy)
 		if host := v.Unnamed[name]; host != "" {
-			list = append(list, Problem{identityUnnamed.of(name, ""), Warn, fmt.Sprintf("The identity certificate of %s is not valid for %s, so browsers show a warning when they open its console there.", name, host),
+			list = append(list, Problem{identityUnnamed.of(name, ""), Warn, fmt.Sprintf("The identity certificate of %s is not valid for %s, so browsers show a warning if they get the node's own certificate there.", name, host),
 				"Renew its identity certificate on that node. The new certificate includes the current host names of the node.", "/identity", "Show identities"})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -47,6 +48,7 @@ type Situation struct {
 	IdentityEnds    map[string]time.Time // by node
 	Unnamed         map[string]string    // by node: see node.Unnamed
 	Swappable       string               // see node.Config
+	Console         webcert.Status       // of this node
 
 	AppWaits map[string]string    // application -> what it waits for on this node
 	AppAgain map[string]time.Time // when a restart that failed is tried again on this node
@@ -65,6 +67,8 @@ type Situation struct {
 
 // A Source gathers the situation of a node for one answer after the other, and keeps what takes long to find.
 type Source struct {
+	Console *webcert.Store // nil: the console has no certificate from files
+
 	coverage coverageCache
 	waiting  waitingCache
 	backedUp backedUpCache
@@ -84,6 +88,9 @@ func (s *Source) Look(m *node.Member) *Situation {
 		Coverage: list, Summary: summary, Turn: turn, Waiting: s.waiting.get(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, IdentityEnds: map[string]time.Time{}, Unnamed: map[string]string{}, ClockLimit: m.Settings.ClockLimit(),
 	}
 	v.backedUp = &s.backedUp
+	if s.Console != nil {
+		v.Console = s.Console.Status()
+	}
 	v.AppHolds = map[string]map[string]apps.Hold{}
 	for name, a := range v.State.Apps {
 		v.AppHolds[name] = m.Apps.Holds(name)

@@ -1,0 +1,42 @@
+package webconf
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/proxies"
+)
+
+// TrustProxies replaces the reverse proxies that may name the address of a client.
+func (s *Server) TrustProxies(t proxies.Trusted) { s.proxies.Store(&t) }
+
+func (s *Server) trusted() proxies.Trusted {
+	if t := s.proxies.Load(); t != nil {
+		return *t
+	}
+	return nil
+}
+
+// clientAddress is what RealIP returns. It is empty on the Unix socket.
+func (s *Server) clientAddress(r *http.Request) string {
+	if a, _ := s.trusted().Client(r); a.IsValid() {
+		return a.String()
+	}
+	return ""
+}
+
+// forwarded reports whether a trusted proxy has sent the request for somebody else.
+func (c *call) forwarded() bool {
+	_, forwarded := c.srv.trusted().Client(c.Request())
+	return forwarded
+}
+
+// originOf returns the origin of a URL as browsers write it.
+func originOf(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return ""
+	}
+	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), ":443")
+}
