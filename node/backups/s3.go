@@ -32,15 +32,18 @@ type objectStore struct {
 	ca             string // file; empty: the issuers that the machine trusts
 }
 
+// errS3Address does not quote the address, which may have a secret in it.
+var errS3Address = errors.New("s3 must be an address such as https://s3.example.com/bucket/keyferry, without a password or a query")
+
 func newStore(s Target) (*objectStore, error) {
 	u, err := url.Parse(s.S3)
 	if err != nil {
-		return nil, fmt.Errorf("s3 is not a valid address: %w", errors.Unwrap(err)) // without the address, which may have a secret in it
+		return nil, errS3Address
 	}
 	bucket, prefix, _ := strings.Cut(strings.Trim(u.Path, "/"), "/")
 	switch {
 	case u.Scheme != "https" && !(u.Scheme == "http" && net.ParseIP(u.Hostname()).IsLoopback()), u.Host == "", bucket == "", u.User != nil, u.RawQuery != "":
-		return nil, fmt.Errorf("s3 must be an address such as https://s3.example.com/bucket/keyferry, not %q", u.Redacted())
+		return nil, errS3Address
 	case !path.IsAbs(s.CredentialsFile):
 		return nil, errors.New("credentials_file must be the absolute path of a file with the access key of the S3 store")
 	case s.CAFile != "" && !path.IsAbs(s.CAFile):

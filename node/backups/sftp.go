@@ -30,13 +30,16 @@ type server struct {
 	noRename atomic.Bool // the server has refused to rename a file
 }
 
+// errSFTPAddress does not quote the address, which may have a secret in it.
+var errSFTPAddress = errors.New("sftp must be an address such as sftp://backup@nas.example.com/keyferry, without a password")
+
 func newServer(s Target) (*server, error) {
 	u, err := url.Parse(s.SFTP)
 	if err != nil {
-		return nil, fmt.Errorf("sftp is not a valid address such as sftp://backup@nas.example.com/keyferry: %w", errors.Unwrap(err)) // without the address, which may have a secret in it
+		return nil, errSFTPAddress
 	}
 	if _, secret := u.User.Password(); u.Scheme != "sftp" || u.Hostname() == "" || u.User.Username() == "" || secret || u.Path == "" {
-		return nil, fmt.Errorf("sftp must be an address such as sftp://backup@nas.example.com/keyferry, not %q", u.Redacted())
+		return nil, errSFTPAddress
 	}
 	if !path.IsAbs(s.KeyFile) {
 		return nil, errors.New("key_file must be the absolute path of a private key for the SFTP server")
