@@ -164,7 +164,7 @@ func TestWebhook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := Config{Webhooks: []WebhookConfig{{Name: "strange", URL: server.URL + "/ok"}}, Signer: func() (crypto.Signer, error) { return key, nil }}
+	cfg := Config{Webhooks: []WebhookConfig{{Name: "strange", URL: server.URL + "/ok?key=s3cret"}}, Signer: func() (crypto.Signer, error) { return key, nil }}
 	for _, name := range []string{"ok", "moved", "absent"} {
 		cfg.Webhooks = append(cfg.Webhooks, WebhookConfig{Name: name, URL: server.URL + "/" + name, CAFile: ca})
 	}
@@ -183,6 +183,13 @@ func TestWebhook(t *testing.T) {
 		if err := restart(hook); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", hook, err)
 		}
+	}
+	// The URL can be the webhook's password, and the result of a restart is replicated and shown.
+	if err := restart("strange"); strings.Contains(err.Error(), "s3cret") {
+		t.Errorf("the error has the URL: %v", err)
+	}
+	if state, _ := json.Marshal(h.State()); strings.Contains(string(state), "s3cret") || !strings.Contains(string(state), "webhook strange") {
+		t.Errorf("the state has the URL, or not the failure: %s", state)
 	}
 	if err := restart("ok"); err != nil {
 		t.Fatal(err)

@@ -17,8 +17,8 @@ import (
 	"github.com/keyferry/keyferry/internal/notify"
 )
 
-// remembered is how long a mailer knows that an address has a message which another address still lacks.
-const remembered = 7 * 24 * time.Hour
+// remembered is how long after its last attempt a mailer knows which addresses have a message.
+const remembered = 24 * time.Hour
 
 type mailer struct {
 	Target
@@ -118,7 +118,14 @@ func (m *mailer) outstanding(messages []notify.Message) []mailing {
 	defer m.mu.Unlock()
 	var list []mailing
 	for _, a := range m.to {
-		lacking := slices.DeleteFunc(slices.Clone(messages), func(n notify.Message) bool { return !m.accepted[delivery{a.Address, content(n)}].IsZero() })
+		var lacking []notify.Message
+		for _, n := range messages {
+			if d := (delivery{a.Address, content(n)}); m.accepted[d].IsZero() {
+				lacking = append(lacking, n)
+			} else {
+				m.accepted[d] = time.Now()
+			}
+		}
 		if i := slices.IndexFunc(list, func(l mailing) bool { return slices.Equal(l.messages, lacking) }); i >= 0 {
 			list[i].to = append(list[i].to, a.Address)
 		} else if len(lacking) > 0 {

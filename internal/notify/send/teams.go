@@ -17,8 +17,9 @@ type teamsPost struct {
 }
 
 type teamsAttachment struct {
-	ContentType string `json:"contentType"`
-	Content     card   `json:"content"`
+	ContentType string  `json:"contentType"`
+	ContentURL  *string `json:"contentUrl"` // null, as documented
+	Content     card    `json:"content"`
 }
 
 // A card is an Adaptive Card.
