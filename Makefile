@@ -5,6 +5,7 @@
 GO        ?= go
 export GOFLAGS := -trimpath $(GOFLAGS) # everywhere, so that the program and the tests share what is compiled
 BIN       := bin/keyferry
+DIST      := dist
 DEMO_DIR  ?= demo
 PORT_BASE ?= 8440
 VERSION    = $(shell packaging/version)
@@ -12,13 +13,13 @@ VERSION    = $(shell packaging/version)
 # What building and the demo need, and what the tests need on top of it.
 BUILD_PKGS := gcc libc6-dev
 DEMO_PKGS := $(BUILD_PKGS) softhsm2 opensc openssl
-TEST_PKGS := acl curl iproute2 libnss3 libnss3-tools gnutls-bin putty-tools libbcprov-java jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 python3-aiosmtpd prometheus-alertmanager optional:opendnssec-enforcer-sqlite3
+TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-tools gnutls-bin putty-tools libbcprov-java jose jq chromium fonts-inter default-jdk-headless swtpm libtpm2-pkcs11-1 dbus nginx-light libengine-pkcs11-openssl rsyslog rsyslog-gnutls openssh-server libnss-wrapper libarchive-tools 7zip zip zstd bzip2 xz-utils python3 python3-aiosmtpd prometheus-alertmanager optional:opendnssec-enforcer-sqlite3
 
 # The race detector looks at everything but arithmetic, which shares nothing and gets ten times slower under it, and the inside of
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -27,7 +28,7 @@ build: ## build bin/keyferry
 	$(GO) build -buildvcs=false -ldflags "-X main.built=$(VERSION)" -o $(BIN) ./cmd/keyferry
 
 deb: deps-build ## build the Debian package and its checksum in dist/; outside a git checkout, give VERSION=v1.2.3
-	GO=$(GO) $(GO) run -buildvcs=false ./internal/packaging $(VERSION) dist
+	GO=$(GO) $(GO) run -buildvcs=false ./internal/packaging $(VERSION) $(DIST)
 
 demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with an example key
 	$(BIN) demo --story --dir $(DEMO_DIR) --port-base $(PORT_BASE) --ready $(DEMO_DIR)/ready.json
@@ -38,7 +39,7 @@ JOBS     ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) : 4 )))
 PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 
 # The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
-SUITES  := test-daemons test-console test-nodes test-packages test-search test-race-nodes test-sequential
+SUITES  := test-daemons test-console test-nodes test-packages test-deb test-search test-race-nodes test-sequential
 RESULTS := bin/test-results
 REPORT  := bin/testreport
 GO_TEST  = $(REPORT) run $(RESULTS)/$@.json $(GO) test -json -vet=off -parallel $(PARALLEL) -timeout 40m
@@ -66,6 +67,13 @@ test-console:
 test-nodes:
 	$(GO_TEST) ./node
 
+# go test cannot see which files the package is built from, so it must not reuse a result.
+test-deb:
+	$(GO_TEST) -count=1 ./internal/packaging
+
+test-package: deps-test ## more on the Debian package: a second build is identical, all of lintian, dpkg (as root, or with sudo), the demo from it and from go install
+	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/packaging
+
 # These packages start no goroutines, so the race detector would only make them slow.
 SEQUENTIAL := internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile
 test-sequential:
@@ -77,7 +85,7 @@ test-search:
 
 # These mostly wait, so one more runs at a time. The longest come first.
 test-packages:
-	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster $$($(GO) list ./... | grep -v $(foreach p,cmd/keyferry webconf node $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
+	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster $$($(GO) list ./... | grep -v $(foreach p,cmd/keyferry webconf node internal/packaging $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.
@@ -186,4 +194,4 @@ deps-test:
 	@.ci/install $(DEMO_PKGS) $(TEST_PKGS)
 
 clean: ## remove what was built, and the demo's state
-	rm -rf bin dist $(DEMO_DIR)
+	rm -rf bin $(DIST) $(DEMO_DIR)

@@ -6,19 +6,29 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/spf13/cobra"
 )
 
 func (a *app) forecastCommand() *cobra.Command {
-	var name string
+	var name, configPath string
+	var check bool
 	c := &cobra.Command{
 		Use:   "forecast",
 		Short: "Show what would happen if a node restarted now",
 		Long: `Show what would happen if a node restarted now: which slots would stay closed and who must open
 them, and which applications would stop. Any node can show it for all others, from what they
-last reported.`,
+last reported.
+
+With --check, verify that nobody is needed to restart the daemon of this node with this program.
+That includes trying the stored codes. The package does this before it restarts a node.
+
+Exit status with --check:
+  0  nobody is needed
+  3  somebody should attend; the output says why
+  1  the daemon could not be asked`,
 		Args: cobra.NoArgs,
 		RunE: list(a, func([]string) string { return "/forecast?node=" + url.QueryEscape(name) }, func(list []coverage.Forecast, row func(...any)) {
 			for _, f := range list {
@@ -37,7 +47,17 @@ last reported.`,
 			}
 		}),
 	}
+	show := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if check {
+			return a.checkRestart(c.Context(), configPath)
+		}
+		return show(c, args)
+	}
 	c.Flags().StringVar(&name, "node", "", "only this `node`")
+	c.Flags().BoolVar(&check, "check", false, "verify that a restart of this node needs nobody")
+	c.Flags().StringVar(&configPath, "config", config.DefaultPath, "with --check: `file` with the configuration")
+	c.MarkFlagsMutuallyExclusive("node", "check")
 	return a.dataFlag(c)
 }
 

@@ -3,6 +3,8 @@
 package main
 
 import (
+	"regexp"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 )
@@ -14,6 +16,17 @@ func manCommand() *cobra.Command {
 	return &cobra.Command{Use: "man DIRECTORY", Hidden: true, Args: cobra.ExactArgs(1), RunE: func(c *cobra.Command, args []string) error {
 		root := c.Root()
 		root.DisableAutoGenTag = true
+		fenceTables(root)
 		return doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "Keyferry", Manual: "Keyferry Manual"}, args[0])
 	}}
+}
+
+var indentedLines = regexp.MustCompile(`(?m)(^  .*\n?)+`)
+
+// fenceTables keeps the indented lines of help texts as they are. The generator takes those for Markdown, and would fill them.
+func fenceTables(c *cobra.Command) {
+	c.Long = indentedLines.ReplaceAllString(c.Long+"\n", "\n```\n${0}```\n\n")
+	for _, sub := range c.Commands() {
+		fenceTables(sub)
+	}
 }

@@ -77,7 +77,7 @@ func (r release) archive(work string) (string, error) {
 			return "", err
 		}
 	}
-	if err := r.root.setModes(); err != nil {
+	if err := tree(work).normalize(r.time); err != nil {
 		return "", err
 	}
 	libc, err := libcDependency(r.root.path(program))

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,9 @@ func (r release) addCompletion() error {
 	return nil
 }
 
+// manOption finds a flag that the generator has put into one paragraph with its description.
+var manOption = regexp.MustCompile(`(?m)^(?:\.PP\n)?(\\fB-.*)\n\t`)
+
 func (r release) addManPages() error {
 	dir, err := os.MkdirTemp("", "keyferry-man-")
 	if err != nil {
@@ -60,6 +64,7 @@ func (r release) addManPages() error {
 		if err != nil {
 			return err
 		}
+		content = manOption.ReplaceAll(content, []byte(".TP\n$1\n"))
 		if err := r.root.writeGzip("usr/share/man/man1/"+page.Name()+".gz", content); err != nil {
 			return err
 		}
@@ -71,9 +76,6 @@ func (r release) addManPages() error {
 func (r release) addSystemFiles() error {
 	if err := os.CopyFS(string(r.root), os.DirFS("packaging/root")); err != nil {
 		return err
-	}
-	if _, err := os.Stat("packaging/keyferry.service"); err != nil {
-		return nil
 	}
 	return r.root.copy("usr/lib/systemd/system/keyferry.service", "packaging/keyferry.service")
 }

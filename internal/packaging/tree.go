@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 )
 
 // A tree is a directory that files are collected in.
@@ -44,14 +45,17 @@ func (t tree) writeGzip(name string, content []byte) error {
 	return t.write(name, b.Bytes())
 }
 
-// setModes removes the traces of the umask.
-func (t tree) setModes() error {
+// normalize removes the traces of the umask and of the time of the build.
+func (t tree) normalize(modified time.Time) error {
 	return filepath.WalkDir(string(t), func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		info, err := d.Info()
 		if err != nil {
+			return err
+		}
+		if err := os.Chtimes(path, modified, modified); err != nil {
 			return err
 		}
 		if info.Mode()&0o100 != 0 {

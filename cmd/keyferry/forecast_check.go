@@ -1,0 +1,159 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/slots"
+	"golang.org/x/mod/semver"
+)
+
+// A restartCheck says whether the daemon can be restarted with this program while nobody watches. The package asks after an upgrade.
+type restartCheck struct {
+	Harmless   bool     `json:"harmless"`
+	Objections []string `json:"objections"`
+}
+
+// restartFacts are what the check decides on. They come from routes that all released daemons have.
+type restartFacts struct {
+	program  string // the version that would start
+	status   status
+	forecast coverage.Forecast // of a member only
+	jobs     []acts.Job
+}
+
+func (a *app) checkRestart(ctx context.Context, configPath string) error {
+	c := a.client()
+	f, err := readRestartFacts(ctx, c)
+	if err != nil {
+		return err
+	}
+	objections := f.objections()
+	if err := sameConfiguration(configPath, c.socket, f.status.Node); err != nil {
+		objections = append(objections, acts.Line(err.Error()))
+	}
+	if len(objections) == 0 { // last, because each attempt logs in to a token
+		objections = tryStoredCodes(ctx, c, f.forecast.Slots)
+	}
+	r := restartCheck{len(objections) == 0, objections}
+	err = a.print(r, func(row func(...any)) {
+		if r.Harmless {
+			row("Nobody is needed for a restart of " + f.status.Node + ".")
+		}
+		for _, text := range r.Objections {
+			row("- " + text)
+		}
+	})
+	if err == nil && !r.Harmless {
+		return &exitError{3, errors.New("somebody should attend a restart of this node")}
+	}
+	return err
+}
+
+func readRestartFacts(ctx context.Context, c *client) (f restartFacts, err error) {
+	f.program = version()
+	if f.status, err = get[status](ctx, c, "/status"); err != nil || !f.status.Member {
+		return f, err
+	}
+	forecasts, err := get[[]coverage.Forecast](ctx, c, "/forecast?node="+url.QueryEscape(f.status.Node))
+	if err != nil {
+		return f, err
+	}
+	if len(forecasts) != 1 {
+		return f, fmt.Errorf("the daemon has no forecast for %s", f.status.Node)
+	}
+	f.forecast = forecasts[0]
+	f.jobs, err = get[[]acts.Job](ctx, c, "/jobs")
+	return f, err
+}
+
+// objections lists what a restart would harm, and what is not known to survive it.
+func (f restartFacts) objections() []string {
+	var list []string
+	object := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
+	switch running := f.status.Version; {
+	case running == f.program:
+	case !semver.IsValid(running) || !semver.IsValid(f.program):
+		object("The daemon has version %s. It is not known whether this program, %s, is newer and can read its data.", running, f.program)
+	case semver.Compare(running, f.program) > 0:
+		object("The daemon has version %s. This program, %s, is older and may not be able to read its data.", running, f.program)
+	}
+	switch s := f.status.Sealing; {
+	case s.Sealed != "":
+		object(`The node is sealed, and needs "keyferry unseal" after a restart, too.`)
+	case s.Protector == cluster.ByPassphrase:
+		object(`The node stays sealed until somebody runs "keyferry unseal".`)
+	case s.Protector != cluster.ByFile:
+		object("The node has %s. Only a restart shows whether it still opens.", s.Where)
+	}
+	if !f.status.Member {
+		return list
+	}
+	for _, s := range f.forecast.Slots {
+		if !s.Opens {
+			object("Slot %s stays closed: %s.", s.Slot, s.Why)
+		}
+	}
+	for _, app := range f.forecast.Apps { // a daemon that starts restarts its applications
+		object("Application %s uses slots of this node, and may be restarted or stop.", app.App)
+	}
+	if !f.status.Quorum {
+		object("The cluster has no majority.")
+	} else if f.forecast.Quorum != "" {
+		object("The cluster needs this node for its majority. %s", f.forecast.Quorum)
+	}
+	if f.forecast.Doubt != "" {
+		object("%s", f.forecast.Doubt)
+	}
+	if slices.ContainsFunc(f.jobs, func(j acts.Job) bool { return j.State == acts.JobRunning }) {
+		object(`A job is running: see "keyferry jobs".`)
+	}
+	for _, p := range f.status.Problems {
+		if p.Severity == "bad" {
+			object("There is a problem: %s", p.Text)
+		}
+	}
+	return list
+}
+
+// sameConfiguration returns an error unless this program would start as the same node, with the file that the daemon started with.
+func sameConfiguration(path, socket, node string) error {
+	cfg, err := config.Read(path)
+	if err != nil {
+		return err
+	}
+	if cfg.Name != node {
+		return fmt.Errorf("%s is for the node %s, but the daemon is %s", path, cfg.Name, node)
+	}
+	file, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	started, err := os.Stat(socket) // each start creates it
+	if err != nil {
+		return err
+	}
+	if file.ModTime().After(started.ModTime()) {
+		return fmt.Errorf("%s has changed since the daemon started", path)
+	}
+	return nil
+}
+
+// tryStoredCodes lists the slots whose tokens do not accept their stored codes now. The forecast knows only the last daily attempt.
+func tryStoredCodes(ctx context.Context, c *client, list []coverage.SlotForecast) []string {
+	failed := []string{}
+	for _, s := range list {
+		if _, err := post[slots.View](ctx, c, "/slots/"+segment(s.Slot)+"/try", struct{}{}); err != nil {
+			failed = append(failed, fmt.Sprintf("Slot %s may stay closed: %v", s.Slot, err))
+		}
+	}
+	return failed
+}

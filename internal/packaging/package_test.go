@@ -1,0 +1,116 @@
+package main
+
+import (
+	"debug/buildinfo"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestContents(t *testing.T) {
+	t.Parallel()
+	b := thePackage(t)
+	version := run(t, ".", "packaging/version")
+	if got := run(t, "/", b.root.path(program), "--version"); got != "keyferry version "+version {
+		t.Errorf("%q, want the version %s", got, version)
+	}
+	debian, err := debianVersion(version)
+	must(t, err)
+	if want := "keyferry_" + debian + "_" + run(t, ".", "dpkg", "--print-architecture") + ".deb"; filepath.Base(b.deb) != want {
+		t.Errorf("%s, want %s", b.deb, want)
+	}
+	run(t, filepath.Dir(b.deb), "sha256sum", "--check", b.deb+".sha256")
+	contains(t, run(t, ".", "dpkg-deb", "--field", b.deb), "Version: "+debian+"\n", "Depends: libc6 (>= 2.")
+
+	files := run(t, ".", "dpkg-deb", "--contents", b.deb) + "\n"
+	for _, want := range []string{
+		`-rwxr-xr-x root/root .* \./usr/bin/keyferry`,
+		`-rw-r----- root/keyferry .* \./etc/keyferry/keyferry.toml`,
+		`drwxr-xr-x root/root .* \./etc/keyferry/restart.d/`,
+		`systemd/system/keyferry.service`, `man1/keyferry.1.gz`, `man1/keyferry-slots-create.1.gz`,
+		`completions/keyferry`, `_keyferry`, `keyferry.fish`, `keyferry/guides/install.md`, `keyferry/prometheus-alerts.yaml`,
+	} {
+		if !regexp.MustCompile(want + "\n").MatchString(files) {
+			t.Errorf("no file matches %s", want)
+		}
+	}
+	if strings.Contains(files, "./var/") || strings.Contains(files, "./run/") {
+		t.Error("dpkg would manage a directory with data")
+	}
+	if got := read(t, b.root.path("DEBIAN/conffiles")); strings.TrimSpace(got) != "/etc/keyferry/keyferry.toml" {
+		t.Errorf("conffiles: %q", got)
+	}
+}
+
+func TestCopyright(t *testing.T) {
+	t.Parallel()
+	b := thePackage(t)
+	info, err := buildinfo.ReadFile(b.root.path(program))
+	must(t, err)
+	copyright := read(t, b.root.path(docDir+"/copyright"))
+	for _, m := range info.Deps {
+		contains(t, copyright, m.Path+"@"+m.Version)
+		if strings.Contains(m.Path, "md2man") || strings.Contains(m.Path, "goreleaser") {
+			t.Errorf("the program contains the build tool %s", m.Path)
+		}
+	}
+	contains(t, copyright, "Mozilla Public License", "SIL OPEN FONT LICENSE", "Peculiar Ventures", "The Go Authors")
+}
+
+func TestLinksOfTheManual(t *testing.T) {
+	t.Parallel()
+	b := thePackage(t)
+	link, seen := regexp.MustCompile(`\]\(([^):#]+)[)#]`), 0
+	must(t, filepath.WalkDir(b.root.path(docDir), func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".md" {
+			return err
+		}
+		for _, m := range link.FindAllStringSubmatch(read(t, path), -1) {
+			seen++
+			if _, err := os.Stat(filepath.Join(filepath.Dir(path), m[1])); err != nil {
+				t.Errorf("%s links to %s, which is not in the package", filepath.Base(path), m[1])
+			}
+		}
+		return nil
+	}))
+	if seen < 100 {
+		t.Errorf("only %d links were found", seen)
+	}
+}
+
+func TestLintian(t *testing.T) {
+	t.Parallel()
+	args := []string{"--no-cfg", "--allow-root", "--fail-on=error,warning"}
+	if !thorough() { // these two take two thirds of the time
+		args = append(args, "--dont-check-part=documentation/manual,binaries/spelling")
+	}
+	run(t, ".", "lintian", append(args, thePackage(t).deb)...)
+}
+
+func TestShellcheck(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs shellcheck")
+	}
+	scripts, err := filepath.Glob("packaging/debian/*")
+	must(t, err)
+	run(t, ".", "shellcheck", append(scripts, "packaging/version", "internal/packaging/testdata/dpkg.sh")...)
+}
+
+func TestUnit(t *testing.T) {
+	t.Parallel()
+	b := thePackage(t)
+	// systemd-analyze wants the program and the man page to exist.
+	unit := filepath.Join(t.TempDir(), "keyferry.service")
+	text := strings.ReplaceAll(read(t, b.root.path("usr/lib/systemd/system/keyferry.service")), "=/"+program, "="+b.root.path(program))
+	must(t, os.WriteFile(unit, []byte(text), 0o644))
+	// Without --recursive-errors, an unknown key does not change the exit status.
+	if out := run(t, ".", "systemd-analyze", "verify", "--man=no", "--recursive-errors=no", unit); strings.Contains(out, "keyferry.service") {
+		t.Error(out)
+	}
+	// An exposure of 100 is no protection at all. The unit explains what it leaves off.
+	run(t, ".", "systemd-analyze", "security", "--offline=true", "--threshold=35", unit)
+}
