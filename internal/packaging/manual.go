@@ -14,14 +14,17 @@ const docDir = "usr/share/doc/keyferry"
 
 var markdownLink = regexp.MustCompile(`(!?\[)([^\]\n]*)\]\(([^)#\s]*)(#[^)\s]*)?\)`)
 
-// addManual adds README.md, the guides, the alert rules and the documents that they link to. They are not compressed, so that
+// addManual adds README.md, the manual, the alert rules and the documents that they link to. They are not compressed, so that
 // the links work.
 func (r release) addManual() error {
-	queue, err := filepath.Glob("docs/guides/*.md")
-	if err != nil {
-		return err
+	queue := []string{"README.md", "docs/prometheus-alerts.yaml"}
+	for _, pattern := range []string{"docs/*.md", "docs/guides/*.md"} {
+		paths, err := filepath.Glob(pattern)
+		if err != nil {
+			return err
+		}
+		queue = append(queue, paths...)
 	}
-	queue = append(queue, "README.md", "docs/prometheus-alerts.yaml")
 	for i := 0; i < len(queue); i++ {
 		content, err := os.ReadFile(queue[i])
 		if err != nil {

@@ -112,5 +112,5 @@ func TestUnit(t *testing.T) {
 		t.Error(out)
 	}
 	// An exposure of 100 is no protection at all. The unit explains what it leaves off.
-	run(t, ".", "systemd-analyze", "security", "--offline=true", "--threshold=35", unit)
+	run(t, ".", "systemd-analyze", "security", "--offline=true", "--threshold=30", unit)
 }
