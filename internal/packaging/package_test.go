@@ -79,6 +79,12 @@ func TestLinksOfTheManual(t *testing.T) {
 	if seen < 100 {
 		t.Errorf("only %d links were found", seen)
 	}
+	// The scripts, the unit and the configuration file name documents by their paths.
+	for _, path := range strings.Fields(run(t, ".", "grep", "-rhoE", "/"+docDir+`/[a-z/-]+\.[a-z]+|\$guides/[a-z-]+\.md`, "packaging/debian", "packaging/root", "packaging/keyferry.service", "packaging/keyferry.toml")) {
+		if _, err := os.Stat(b.root.path(strings.Replace(path, "$guides", docDir+"/guides", 1))); err != nil {
+			t.Errorf("%s is named, but is not in the package", path)
+		}
+	}
 }
 
 func TestLintian(t *testing.T) {
