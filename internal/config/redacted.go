@@ -15,7 +15,7 @@ const Hidden = "(hidden)"
 var public = []string{
 	"name", "socket", "restart_units", "clock_limit", "log_level", "admin_module",
 	"peer.listen", "peer.address", "seal.tpm", "metrics.listen",
-	"webconf.listen", "webconf.passkey_domain",
+	"webconf.listen", "webconf.passkey_domain", "webconf.trusted_proxies",
 	"syslog.address", "syslog.facility",
 	"module.name", "module.path", "library.name", "library.path", "library.ask",
 	"kubernetes.name", "webhook.name",
@@ -24,7 +24,7 @@ var public = []string{
 }
 
 // paths name files, as do all settings that end in _file or _dir.
-var paths = []string{"syslog.certificate", "syslog.key"}
+var paths = []string{"syslog.certificate", "syslog.key", "webconf.certificate", "webconf.key"}
 
 // servers are URLs of which the scheme and host are shown.
 var servers = []string{"webconf.url", "kubernetes.server", "webhook.url", "backup.s3", "backup.sftp", "notify.url"}
