@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-to
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -169,6 +169,9 @@ screenshots: deps-test ## pictures of the pages to screenshots/, and the one in 
 	mkdir -p screenshots
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 	cp screenshots/coverage-light-1440.png docs/coverage.png
+
+docs: ## write docs/settings.md from the tags in internal/config
+	$(GO) test ./internal/config -run '^TestSettingsReference$$' -count=1 -update
 
 # Building Keyferry needs no Node.js: the results are committed. With an unchanged lock file, they come out the same.
 assets: ## rebuild the font, icons and script libraries in assets/static from assets/vendor/package-lock.json (needs npm)

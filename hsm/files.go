@@ -28,8 +28,8 @@ var (
 	configDir = regexp.MustCompile(`configdir='(?:sql:|dbm:)?([^']+)'`)
 )
 
-// files is the folder in which the module keeps its tokens; empty where it has none, or none that is known.
-func (c Config) files() string {
+// Folder is the directory in which the module keeps its tokens; empty where it has none, or none that is known.
+func (c Config) Folder() string {
 	if m := configDir.FindStringSubmatch(c.InitArgs); m != nil { // NSS
 		return m[1]
 	}
@@ -57,7 +57,7 @@ func (m *Module) Watched() bool { return m.watched.Load() }
 
 // watchFiles says whenever somebody has written to the module's files, until ctx ends.
 func (m *Module) watchFiles(ctx context.Context) {
-	dir := m.cfg.files()
+	dir := m.cfg.Folder()
 	if dir == "" || m.cfg.Written == nil {
 		return
 	}

@@ -47,6 +47,9 @@ func (m *Maker) caching() caching {
 	return m.cache
 }
 
+// OnCard reports whether the tokens are smart cards, whose login a second process could end. m may be nil.
+func (m *Maker) OnCard() bool { return m.caching() == cachesOnCard }
+
 // makers is the table. The first row that fits counts.
 var makers = []Maker{
 	{Name: "SoftHSM 2", Measured: true, Software: true, Guide: "softhsm-and-nss", cache: neverCaches, words: []string{"softhsm"}},

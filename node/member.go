@@ -138,6 +138,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 			return err
 		}
 	}
+	n.noteName()
 	m.ready.Store(true)
 	m.run()
 	n.mu.Lock()

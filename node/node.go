@@ -149,7 +149,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	keysync.ForgetHalves(filepath.Join(cfg.Dir, "packages"), s)
-	if err := nodekey.Misses(s, cfg.Dir); err != nil {
+	if err := cmp.Or(checkName(s, cfg), nodekey.Misses(s, cfg.Dir)); err != nil {
 		s.Close()
 		return nil, err
 	}

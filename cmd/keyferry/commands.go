@@ -54,6 +54,7 @@ per line.`,
 	root.AddGroup(&cobra.Group{ID: "node", Title: "This node:"}, &cobra.Group{ID: "keys", Title: "Slots and keys:"}, &cobra.Group{ID: "people", Title: "People:"},
 		&cobra.Group{ID: "more", Title: "More:"})
 	group(root, "node",
+		a.configureCommand(),
 		a.serveCommand(),
 		a.reloadCommand(),
 		a.initCommand(),
@@ -91,7 +92,7 @@ per line.`,
 		a.cardCommand(),
 		a.demoCommand(),
 	)
-	root.AddCommand(workerCommand())
+	root.AddCommand(a.checkWorkerCommand(), workerCommand())
 	for _, command := range buildCommands {
 		root.AddCommand(command())
 	}

@@ -29,9 +29,9 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/keyfile", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/words"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/keyfile", "internal/preflight", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/words"},
 	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
-	"node":                     {"cluster", "hsm", "identity", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
+	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "internal/child", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
 	"node/approvals":           {"cluster", "internal/backedup", "internal/whocan", "node/acts", "node/coverage", "node/people"},
 	"node/audit":               {"cluster", "identity", "node/acts", "node/store", "syncpkg"},
@@ -67,8 +67,12 @@ var house = map[string][]string{
 	"internal/sealednode":      {},
 	"internal/certs":           {"pubkey"},
 	"internal/checklist":       {"cluster", "internal/backedup", "node/acts"},
-	"internal/config":          {"cluster", "identity", "internal/notify", "internal/notify/send", "internal/proxies", "internal/webcert", "node", "node/apps", "node/audit", "node/backups", "node/libraries", "node/nodekey", "node/people", "syncpkg"},
+	"internal/config":          {"cluster", "identity", "internal/membernote", "internal/notify", "internal/notify/send", "internal/proxies", "internal/webcert", "node", "node/apps", "node/audit", "node/backups", "node/libraries", "node/nodekey", "node/people", "syncpkg"},
 	"internal/notify":          {},
+	"internal/configure":       {"internal/config", "internal/membernote", "internal/service", "node/libraries", "node/store"},
+	"internal/membernote":      {"node/store"},
+	"internal/service":         {"internal/config"},
+	"internal/preflight":       {"hsm", "identity", "internal/config", "internal/membernote", "internal/service", "node/apps", "node/backups", "node/codefiles", "node/libraries", "syncpkg"},
 	"internal/access":          {},
 	"internal/notify/send":     {"identity", "internal/notify", "internal/outward"},
 	"internal/outward":         {"identity"},

@@ -45,7 +45,7 @@ others.`,
 		},
 	}
 	c.Flags().StringVar(&path, "config", config.DefaultPath, "`file` with the configuration")
-	return c
+	return a.checkFlag(c, &path)
 }
 
 // A daemon is a node with its listeners.

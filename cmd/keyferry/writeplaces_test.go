@@ -179,6 +179,11 @@ var writing = map[string]string{
 	"node writeOwners":     "written again at each start, where it differs",
 	"node Certificate":     "before there is a cluster: another one is made",
 
+	"internal/membernote Write":    "written again at each start, where it differs",
+	"internal/configure writeFile": "keyferry configure: whole or not at all, and the command says so",
+	"internal/configure save":      "as above",
+	"internal/configure prepare":   "as above",
+
 	"hsm startProcess":        "a lock, without contents",
 	"cmd/keyferry makeSocket": "a name; the next start makes it anew",
 	"webconf apiInspect":      "a copy that is deleted at once",

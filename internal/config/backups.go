@@ -14,7 +14,7 @@ type Backup struct {
 	OtherMachine bool   `toml:"other_machine,omitempty" comment:"it is on another machine, although it is a directory that is not on NFS, SMB or CephFS, or a server with a loopback address"`
 
 	S3              string `toml:"s3,omitempty" comment:"instead of directory: an S3-compatible store, as https://host/bucket/prefix"`
-	Region          string `toml:"region,omitempty" comment:"of the S3 store; default: us-east-1"`
+	Region          string `toml:"region,omitempty" comment:"region of the S3 store; default: us-east-1"`
 	CredentialsFile string `toml:"credentials_file,omitempty" comment:"file with aws_access_key_id and aws_secret_access_key, readable for the daemon only"`
 	Profile         string `toml:"profile,omitempty" comment:"profile in credentials_file; default: the one named default, or the only one"`
 	CAFile          string `toml:"ca_file,omitempty" comment:"PEM file with the issuer of the store's certificate, if this machine does not trust it"`

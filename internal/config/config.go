@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -21,57 +23,91 @@ import (
 // File is the daemon's configuration file (TOML). Unknown settings are errors, so that a mistyped one
 // is not taken for its default.
 type File struct {
-	Name       string   `toml:"name" comment:"unique in the cluster: a-z, digits and hyphens"`
-	DataDir    string   `toml:"data_dir" comment:"directory for the data of this node"`
-	Socket     string   `toml:"socket" comment:"Unix socket for the command line"`
-	RestartDir string   `toml:"restart_dir,omitempty" reload:"true" comment:"commands that restart applications; only root may be able to write here"`
+	Name       string   `toml:"name" comment:"name of this node, unique in the cluster: a-z, digits and hyphens; default: the host name without its domain"`
+	DataDir    string   `toml:"data_dir" comment:"directory for the data of this node; default: /var/lib/keyferry"`
+	Socket     string   `toml:"socket" comment:"Unix socket for the command line; default: /run/keyferry/keyferry.sock"`
+	RestartDir string   `toml:"restart_dir,omitempty" reload:"true" comment:"directory with commands that restart applications, which only root may change; an empty string allows no commands; default: /etc/keyferry/restart.d"`
 	Units      []string `toml:"restart_units,omitempty" reload:"true" comment:"systemd units that Keyferry may restart, such as wildfly.service"`
-	CodesDir   string   `toml:"codes_dir,omitempty" comment:"files with codes for applications; on a tmpfs or ramfs, used by this node only"`
-	ClockLimit string   `toml:"clock_limit,omitempty" comment:"how far clocks may differ before no certificates are issued, from 1s to 5m; default 30s"`
-	LogLevel   string   `toml:"log_level,omitempty" reload:"true" comment:"debug, info, warn or error"`
+	CodesDir   string   `toml:"codes_dir,omitempty" comment:"directory for files with the codes of applications, on a tmpfs or ramfs and for this node only; default: /run/keyferry/codes"`
+	ClockLimit string   `toml:"clock_limit,omitempty" comment:"how far clocks may differ before no certificates are issued, from 1s to 5m; default: 30s"`
+	LogLevel   string   `toml:"log_level,omitempty" reload:"true" comment:"debug, info, warn or error; default: info"`
 
 	Peer struct {
-		Listen  string `toml:"listen" comment:"host:port to listen on for other nodes"`
-		Address string `toml:"address" comment:"host:port that other nodes connect to"`
-	} `toml:"peer"`
-	WebConf WebConf `toml:"webconf"`
+		Listen  string `toml:"listen" comment:"host:port to listen on for other nodes; without a host, all IPv4 and IPv6 addresses; default: :7443, or the port of address"`
+		Address string `toml:"address" comment:"host:port that other nodes connect to; default: the host name and the port of listen"`
+	} `toml:"peer" comment:"connections between nodes"`
+	WebConf WebConf `toml:"webconf" comment:"the console and its API, for browsers and programs"`
 	Seal    struct {
 		PassphraseFile string `toml:"passphrase_file,omitempty" comment:"file with the passphrase of the node key, such as a systemd credential; without it, somebody has to run keyferry unseal after each start"`
 		TPM            string `toml:"tpm,omitempty" comment:"TPM 2.0 that can protect the node key, usually /dev/tpmrm0"`
-	} `toml:"seal,omitempty"`
+	} `toml:"seal,omitempty" comment:"protection of the node key"`
 	Syslog      *Syslog      `toml:"syslog,omitempty" comment:"syslog server for entries of the audit log"`
 	Metrics     *Metrics     `toml:"metrics,omitempty" reload:"true" comment:"metrics for Prometheus; off if missing"`
-	Modules     []Module     `toml:"module"`
-	Libraries   []Library    `toml:"library,omitempty"`
-	Kubernetes  []Kubernetes `toml:"kubernetes,omitempty" reload:"true"`
-	Webhooks    []Webhook    `toml:"webhook,omitempty" reload:"true"`
-	Backups     []Backup     `toml:"backup,omitempty" reload:"true"`
+	Modules     []Module     `toml:"module" comment:"a PKCS#11 module of this node; at least one is required"`
+	Libraries   []Library    `toml:"library,omitempty" comment:"a library that people may register as a module in the console, besides those in the usual places"`
+	Kubernetes  []Kubernetes `toml:"kubernetes,omitempty" reload:"true" comment:"a Kubernetes cluster in which applications may be restarted"`
+	Webhooks    []Webhook    `toml:"webhook,omitempty" reload:"true" comment:"an address that is called to restart an application"`
+	Backups     []Backup     `toml:"backup,omitempty" reload:"true" comment:"a destination for backups; without any, they are stored in the data directory"`
 	Notify      []Notify     `toml:"notify,omitempty" reload:"true" comment:"recipients of notifications, by mail or webhook; default: none"`
 	AdminModule string       `toml:"admin_module,omitempty" comment:"name of the module with the node's identity; default: the first one"`
 }
 
+// ErrNoModule is the error of a configuration that nobody has completed yet.
+var ErrNoModule = errors.New("no PKCS#11 module is chosen: run \"keyferry configure\", or add a [[module]] section")
+
 // Read reads and checks the file at path, and fills in the defaults.
 func Read(path string) (File, error) {
-	var c File
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return c, fmt.Errorf("configuration: %w", err)
+	text, err := readText(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return File{}, fmt.Errorf("%w. To create it, run \"keyferry configure\"", err)
 	}
-	text, err := identity.Text(b)
 	if err != nil {
-		return c, fmt.Errorf("configuration %s: %w", path, err)
+		return File{}, err
 	}
 	if len(bytes.TrimSpace(text)) == 0 {
-		return c, fmt.Errorf("configuration %s is empty", path)
+		return File{}, fmt.Errorf("configuration %s is empty: %w", path, ErrNoModule)
 	}
-	d := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields()
-	if err := d.Decode(&c); err != nil {
-		return c, mistakes(path, text, err)
+	c, err := decode(path, text)
+	if err != nil {
+		return c, err
 	}
-	if err := c.check(); err != nil {
+	if err := c.complete(thisMachine()); err != nil {
 		return c, fmt.Errorf("configuration %s: %w", path, err)
 	}
 	return c, nil
+}
+
+// readText reads a file, in whatever encoding an editor has saved it.
+func readText(path string) ([]byte, error) {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("configuration: %w", err)
+	}
+	text, err := identity.Text(b)
+	if err != nil {
+		return nil, fmt.Errorf("configuration %s: %w", path, err)
+	}
+	return text, nil
+}
+
+// decode reads the settings without checking them.
+func decode(path string, text []byte) (File, error) {
+	c := File{RestartDir: defaultRestarts} // set here, so that "" in the file means none
+	if err := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(&c); err != nil {
+		return c, mistakes(path, text, err)
+	}
+	return c, nil
+}
+
+// complete fills in the defaults and checks the result.
+func (c *File) complete(m machine) error {
+	if len(c.Modules) == 0 {
+		return ErrNoModule
+	}
+	if err := c.fillDefaults(m); err != nil {
+		return err
+	}
+	return c.check()
 }
 
 // savedWrong says what to do about characters that nobody sees in an editor.
@@ -89,13 +125,8 @@ func (c *File) check() error {
 	if err := cluster.CheckNodeName(c.Name); err != nil {
 		return err
 	}
-	c.Socket = cmp.Or(c.Socket, DefaultSocket)
-	c.CodesDir = cmp.Or(c.CodesDir, defaultCodes)
 	for _, p := range []struct{ what, path string }{{"data_dir", c.DataDir}, {"socket", c.Socket}, {"restart_dir", c.RestartDir}, {"codes_dir", c.CodesDir},
 		{"seal.passphrase_file", c.Seal.PassphraseFile}, {"seal.tpm", c.Seal.TPM}} {
-		if p.path == "" && (p.what == "data_dir" || p.what == "socket") {
-			return fmt.Errorf("%s is missing", p.what)
-		}
 		if p.path != "" && !filepath.IsAbs(p.path) {
 			return fmt.Errorf("%s must be an absolute path, not %q", p.what, p.path)
 		}
@@ -111,8 +142,8 @@ func (c *File) check() error {
 	if err := c.WebConf.check(); err != nil {
 		return err
 	}
-	if len(c.Modules) == 0 {
-		return errors.New("[[module]] is missing: at least one PKCS#11 module is needed")
+	if c.LogLevel != "" && new(slog.Level).UnmarshalText([]byte(c.LogLevel)) != nil {
+		return fmt.Errorf("log_level must be debug, info, warn or error, not %q", c.LogLevel)
 	}
 	seen := map[string]bool{}
 	for _, m := range c.Modules {
@@ -157,12 +188,3 @@ func (c *File) clockLimit() (time.Duration, error) {
 	}
 	return d, nil
 }
-
-// DefaultPath is where the daemon looks for the file.
-const DefaultPath = "/etc/keyferry/keyferry.toml"
-
-// DefaultSocket is where the command line looks for the daemon.
-const DefaultSocket = "/run/keyferry/keyferry.sock"
-
-// defaultCodes is where codes for applications are. /run is in memory on every system with systemd.
-const defaultCodes = "/run/keyferry/codes"

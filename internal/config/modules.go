@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -11,18 +12,31 @@ import (
 
 // Module is a PKCS#11 module of the node.
 type Module struct {
-	Name     string            `toml:"name"`
-	Path     string            `toml:"path"`
-	Env      map[string]string `toml:"env,omitempty"`
-	InitArgs string            `toml:"init_args,omitempty"`
+	Name     string            `toml:"name" comment:"name that the console shows: a-z, digits and hyphens"`
+	Path     string            `toml:"path" comment:"absolute path of the PKCS#11 library"`
+	Env      map[string]string `toml:"env,omitempty" comment:"environment variables for the library"`
+	InitArgs string            `toml:"init_args,omitempty" comment:"text for C_Initialize, which NSS needs"`
+}
+
+// ModuleName suggests a name for the module with this library: softhsm for libsofthsm2.so.
+func ModuleName(path string) string {
+	file, _, _ := strings.Cut(strings.ToLower(filepath.Base(path)), ".so")
+	for _, known := range []struct{ part, name string }{
+		{"softhsm", "softhsm"}, {"cryptoki2", "luna"}, {"cknfast", "nshield"}, {"primus", "primus"}, {"softokn", "nss"},
+	} {
+		if strings.Contains(file, known.part) {
+			return known.name
+		}
+	}
+	return cmp.Or(nameFrom(strings.ReplaceAll(strings.TrimPrefix(file, "lib"), "pkcs11", "")), "hsm")
 }
 
 // Library is a library of which people may register modules in the console, besides those in the usual places.
 type Library struct {
 	Name     string            `toml:"name" comment:"name that the console shows"`
 	Path     string            `toml:"path" comment:"PKCS#11 library; only root may be able to write there"`
-	Env      map[string]string `toml:"env,omitempty"`
-	InitArgs string            `toml:"init_args,omitempty"`
+	Env      map[string]string `toml:"env,omitempty" comment:"environment variables for the library"`
+	InitArgs string            `toml:"init_args,omitempty" comment:"text for C_Initialize, which NSS needs"`
 	Ask      []string          `toml:"ask,omitempty" comment:"environment variables that people enter when they register a module, such as credentials"`
 }
 

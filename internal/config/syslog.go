@@ -20,7 +20,7 @@ type Syslog struct {
 	CAFile      string `toml:"ca_file" comment:"PEM file with the issuer of the server's certificate"`
 	Certificate string `toml:"certificate,omitempty" comment:"PEM file with a client certificate, if the server requires one"`
 	Key         string `toml:"key,omitempty" comment:"PEM file with its key"`
-	Facility    string `toml:"facility,omitempty" comment:"default: authpriv"`
+	Facility    string `toml:"facility,omitempty" comment:"facility of the messages, such as local0; default: authpriv"`
 }
 
 func (c *Syslog) check() error {

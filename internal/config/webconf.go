@@ -14,8 +14,8 @@ import (
 
 // WebConf is where and how the console is served.
 type WebConf struct {
-	Listen string `toml:"listen" comment:"host:port to listen on for browsers"`
-	URL    string `toml:"url" comment:"https URL that people open"`
+	Listen string `toml:"listen" comment:"host:port to listen on for browsers; without a host, all IPv4 and IPv6 addresses; default: :443, or the port of url"`
+	URL    string `toml:"url" comment:"https URL that people open; default: the host name and the port of listen"`
 
 	PasskeyDomain string `toml:"passkey_domain,omitempty" comment:"common domain of all WebConf URLs in the cluster, for passkeys"`
 

@@ -80,7 +80,7 @@ func (a *Apps) runCommand(ctx context.Context, app cluster.App) error {
 		return fmt.Errorf("restart commands are not run from the directory %s: %w", dir, err)
 	}
 	path := filepath.Join(dir, filepath.Base(app.Restart.Target))
-	if err := safeProgram(path); err != nil {
+	if err := CheckCommand(path); err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, path)
@@ -96,8 +96,8 @@ func (a *Apps) runCommand(ctx context.Context, app cluster.App) error {
 	return runQuietly(cmd, lines)
 }
 
-// safeProgram refuses files that others than root and the daemon's own user could have put there.
-func safeProgram(path string) error {
+// CheckCommand refuses files that others than root and the daemon's own user could have put there.
+func CheckCommand(path string) error {
 	info, err := os.Lstat(path)
 	if err != nil {
 		return fmt.Errorf("the restart command %s does not exist", path)

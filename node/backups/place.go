@@ -48,6 +48,21 @@ func (t Target) Check() error {
 	return err
 }
 
+// CheckFiles reads the credentials and certificates of a server as a backup does. It connects to nothing.
+func (t Target) CheckFiles() error {
+	place, err := t.place(nil)
+	if err != nil {
+		return err
+	}
+	switch p := place.(type) {
+	case *objectStore:
+		_, err = p.client()
+	case *server:
+		_, err = p.signer()
+	}
+	return err
+}
+
 // place connects to nothing and reads no file: a wrong one keeps no node from starting. For write see Directory.
 func (t Target) place(write func(place string, write func() error) error) (Place, error) {
 	set := 0

@@ -159,8 +159,29 @@ func private(fd int, path string, last bool) error {
 	return nil
 }
 
-// claim makes sure that the directory is in memory, and this node's.
-func (c *Files) claim(fd int) error {
+// Check returns why the directory cannot hold codes, without creating it. Of one that is missing, it judges the place.
+func (c *Files) Check() error {
+	fd, err := walk(c.Dir, false)
+	if err == nil {
+		defer unix.Close(fd)
+		_, err = c.inspect(fd)
+		return err
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for above := filepath.Dir(c.Dir); ; above = filepath.Dir(above) { // walk has accepted all that exists
+		if fd, err = unix.Open(above, unix.O_PATH|noLink, 0); err == nil {
+			defer unix.Close(fd)
+			return c.inMemory(fd)
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%s: %w", above, err)
+		}
+	}
+}
+
+func (c *Files) inMemory(fd int) error {
 	var st unix.Statfs_t
 	if err := unix.Fstatfs(fd, &st); err != nil {
 		return fmt.Errorf("%s: %w", c.Dir, err)
@@ -168,20 +189,36 @@ func (c *Files) claim(fd int) error {
 	if t := uint32(st.Type); t != unix.TMPFS_MAGIC && t != unix.RAMFS_MAGIC {
 		return fmt.Errorf("%s is on a disk, where deleted codes could be recovered: set codes_dir to a directory on a tmpfs or ramfs, such as one below /run", c.Dir)
 	}
+	return nil
+}
+
+// inspect refuses a directory that is not in memory or is another's, and reports whether it has this node's mark.
+func (c *Files) inspect(fd int) (marked bool, err error) {
+	if err := c.inMemory(fd); err != nil {
+		return false, err
+	}
 	mark, err := readAt(fd, ownerMark, 256)
 	if err == nil {
 		if string(mark) != c.node {
-			return fmt.Errorf("%s is used by another node on this machine: give each node its own codes_dir", c.Dir)
+			return false, fmt.Errorf("%s is used by another node on this machine: give each node its own codes_dir", c.Dir)
 		}
-		return nil
+		return true, nil
 	}
 	names, err := list(fd)
 	if err != nil {
-		return err
+		return false, err
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return name == halfWritten }) // of a run that ended here
 	if len(names) > 0 {
-		return fmt.Errorf("%s contains files that Keyferry did not create: set codes_dir to a directory for Keyferry only", c.Dir)
+		return false, fmt.Errorf("%s contains files that Keyferry did not create: set codes_dir to a directory for Keyferry only", c.Dir)
+	}
+	return false, nil
+}
+
+// claim makes sure that the directory is in memory, and this node's.
+func (c *Files) claim(fd int) error {
+	if marked, err := c.inspect(fd); marked || err != nil {
+		return err
 	}
 	f, err := c.putAt(fd, ownerMark, []byte(c.node), access{os.Getuid(), os.Getgid(), 0o600})
 	if err != nil {

@@ -1,0 +1,183 @@
+// Package configure completes the configuration file of a node: it writes down its module, name and addresses.
+package configure
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/service"
+)
+
+// ErrNoneInstalled says that there is no module to choose.
+var ErrNoneInstalled = errors.New("no PKCS#11 module was found: install the client software of your HSM, or \"apt install softhsm2\" for a trial. For a library in another place, run \"keyferry configure --module PATH\"")
+
+// A Choice is what to write. Empty fields keep what the file says, or its defaults.
+type Choice struct {
+	Module string // its name in Offers, or the path of a library
+	Add    bool   // keep the modules that the file has
+	Name   string
+	Host   string
+}
+
+// A Result is the configuration after a choice.
+type Result struct {
+	File        string   `json:"file"`
+	Changed     bool     `json:"changed"`
+	Name        string   `json:"name"`
+	PeerAddress string   `json:"peer_address"`
+	WebConf     string   `json:"webconf"`
+	Modules     []Offer  `json:"modules"`
+	Notes       []string `json:"notes"`
+	Next        []string `json:"next"` // commands
+}
+
+// A change is a choice that is being applied.
+type change struct {
+	*config.Draft
+	path    string
+	used    bool // the node is or was a member, so its tokens have keys
+	softHSM *softHSM
+	notes   []string
+}
+
+// Apply writes a choice into the file at path, which is absolute. If the result would not be valid, nothing is written.
+func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
+	draft, err := config.NewDraft(path)
+	if err != nil {
+		return Result{}, err
+	}
+	_, err = os.Stat(filepath.Join(draft.DataDir(), "owner.pem"))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Result{}, fmt.Errorf("cannot tell whether this node is a member of a cluster: %w", err)
+	}
+	c := &change{Draft: draft, path: path, used: err == nil, notes: []string{}}
+	if err := cmp.Or(c.chooseModule(choice.Module, choice.Add), c.chooseName(choice.Name), c.chooseHost(choice.Host)); err != nil {
+		return Result{}, err
+	}
+	file, err := c.Finish()
+	if err != nil {
+		return Result{}, err
+	}
+	account, err := service.Find(ctx, path, file.DataDir)
+	if err != nil {
+		return Result{}, err
+	}
+	if err := c.save(account); err != nil {
+		return Result{}, err
+	}
+	return Result{File: path, Changed: c.Changed(), Name: file.Name, PeerAddress: file.Peer.Address, WebConf: file.WebConf.URL,
+		Modules: offers(file, nil), Notes: c.notes, Next: c.next(account)}, nil
+}
+
+func (c *change) note(format string, args ...any) {
+	c.notes = append(c.notes, fmt.Sprintf(format, args...))
+}
+
+func (c *change) chooseModule(wanted string, add bool) error {
+	if wanted == "" {
+		return nil
+	}
+	o, err := pick(Offers(c.File), wanted)
+	if err != nil || o.Chosen {
+		return err
+	}
+	if o.Problem != "" {
+		return fmt.Errorf("module %s cannot be used: %s", o.Name, o.Problem)
+	}
+	switch old := c.File.Modules; {
+	case add || len(old) == 0:
+	case c.used:
+		return fmt.Errorf("this node has joined or created a cluster with module %s, and would lose access to its tokens. To use %s as well, add --add. To remove a module, edit %s", old[0].Name, o.Name, c.path)
+	case len(old) > 1:
+		return fmt.Errorf("%s has several modules. To use %s as well, add --add. To remove a module, edit the file", c.path, o.Name)
+	default:
+		c.note("Module %s replaces %s, which stays in the file as a comment.", o.Name, old[0].Name)
+		c.RemoveModules()
+	}
+	m := config.Module{Name: o.Name, Path: o.Path, Env: o.env}
+	if config.ModuleName(o.Path) == "softhsm" {
+		c.softHSM = newSoftHSM(c.path, c.DataDir())
+		m.Env = map[string]string{"SOFTHSM2_CONF": c.softHSM.conf}
+		c.note("SoftHSM keeps this node's tokens in files, where %s says. Tokens elsewhere are not used.", c.softHSM.conf)
+	}
+	if o.needsSetup {
+		c.note("Module %s needs a configuration file of its own: see its manual, and name that file in env of the [[module]].", o.Name)
+	}
+	c.AddModule(m)
+	return nil
+}
+
+func (c *change) chooseName(name string) error {
+	if name == "" {
+		return nil
+	}
+	was, err := membernote.Read(c.DataDir())
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(c.DataDir(), "cluster")); err == nil && c.used && was.Name == "" {
+		was.Name = c.File.Name // an older version wrote no note, and required the name in the file
+	}
+	if was.Name != "" && was.Name != name {
+		return fmt.Errorf("this node is a member of a cluster as %s, and a member cannot be renamed", was.Name)
+	}
+	return c.SetName(name)
+}
+
+func (c *change) chooseHost(host string) error {
+	if host == "" {
+		return nil
+	}
+	peer, web := c.File.Peer.Address, c.File.WebConf.URL
+	if err := c.SetHost(host); err != nil {
+		return err
+	}
+	if c.used && (c.File.Peer.Address != peer || c.File.WebConf.URL != web) {
+		c.note("If the host is new, the node needs a new identity certificate for it. After the restart, \"keyferry status\" says how to get one.")
+	}
+	return nil
+}
+
+// save writes the configuration last, so that it never names files that are missing.
+func (c *change) save(account service.Account) error {
+	if !c.Changed() {
+		return nil
+	}
+	if c.softHSM != nil {
+		if err := c.softHSM.prepare(account); err != nil {
+			return fmt.Errorf("preparing SoftHSM: %w", err)
+		}
+	}
+	return writeFile(c.path, c.Text(), 0o640, account)
+}
+
+func (c *change) next(account service.Account) []string {
+	serve := "keyferry serve"
+	if c.path != config.DefaultPath {
+		serve += " --config " + c.path
+	}
+	start := serve
+	switch {
+	case account.Unit != nil && c.used:
+		start = "systemctl restart keyferry"
+	case account.Unit != nil:
+		start = "systemctl enable --now keyferry"
+	case int(account.UID) != os.Getuid():
+		start = "runuser -u " + account.User + " -- " + serve
+	}
+	steps := []string{serve + " --check", start, "keyferry first-code"}
+	switch {
+	case c.used && !c.Changed():
+		return steps[:1]
+	case c.used:
+		return steps[:2]
+	}
+	return steps
+}

@@ -1,0 +1,39 @@
+package configure
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/keyferry/keyferry/internal/service"
+)
+
+// softHSM is the configuration and token directory that a node gets for itself. Debian's own are for the group softhsm, and one
+// token that root has created there can keep the module from loading for everyone else.
+type softHSM struct{ conf, tokens string }
+
+// newSoftHSM puts the tokens beside the data directory, not in it: people clear that to let a node join again.
+func newSoftHSM(configPath, dataDir string) *softHSM {
+	return &softHSM{filepath.Join(filepath.Dir(configPath), "softhsm2.conf"), filepath.Clean(dataDir) + "-softhsm"}
+}
+
+// prepare creates both, unless the configuration exists: that may name a directory with tokens.
+func (s *softHSM) prepare(account service.Account) error {
+	if _, err := os.Lstat(s.conf); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	switch err := os.Mkdir(s.tokens, 0o700); {
+	case errors.Is(err, fs.ErrExist): // from an earlier installation
+	case err != nil:
+		return err
+	default:
+		if err := os.Lchown(s.tokens, int(account.UID), int(account.GID)); err != nil {
+			os.Remove(s.tokens)
+			return err
+		}
+	}
+	text := "# SoftHSM for Keyferry. Run SoftHSM's tools as the user " + account.User + ", or the daemon cannot read what they create.\n" +
+		"directories.tokendir = " + s.tokens + "\nobjectstore.backend = file\nlog.level = ERROR\n"
+	return writeFile(s.conf, []byte(text), 0o644, account)
+}

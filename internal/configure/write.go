@@ -1,0 +1,60 @@
+package configure
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/keyferry/keyferry/internal/service"
+	"github.com/keyferry/keyferry/node/store"
+	"golang.org/x/sys/unix"
+)
+
+// writeFile replaces a file atomically, and keeps its owner, permissions and a link to it. A new file gets mode and the account's group.
+func writeFile(path string, text []byte, mode fs.FileMode, account service.Account) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	uid, gid := -1, int(account.GID)
+	if old, err := os.Stat(path); err == nil {
+		owner := old.Sys().(*syscall.Stat_t)
+		uid, gid, mode = int(owner.Uid), int(owner.Gid), old.Mode().Perm()
+	}
+	dir := filepath.Dir(path)
+	if os.Mkdir(dir, 0o755) == nil {
+		if err := os.Chmod(dir, 0o755); err != nil { // whatever root's umask, the daemon must get through
+			return err
+		}
+	}
+	f, err := os.CreateTemp(dir, ".keyferry-*")
+	if err != nil {
+		return fmt.Errorf("writing %s: %w", path, err)
+	}
+	defer os.Remove(f.Name())
+	_, err = f.Write(text)
+	if err = cmp.Or(err, f.Chown(uid, gid), f.Chmod(mode), copyACL(path, f), f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		return fmt.Errorf("writing %s: %w", path, err)
+	}
+	return store.SyncDir(dir)
+}
+
+// copyACL keeps what setfacl has granted.
+func copyACL(from string, to *os.File) error {
+	const name = "system.posix_acl_access"
+	acl := make([]byte, 64<<10)
+	n, err := unix.Getxattr(from, name, acl)
+	if errors.Is(err, unix.ENODATA) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTSUP) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return unix.Fsetxattr(int(to.Fd()), name, acl[:n], 0)
+}

@@ -1,0 +1,68 @@
+// Package membernote keeps a note in the data directory that says under which name and addresses a node is a member. Unlike the
+// node's database, it can be read while the daemon runs.
+package membernote
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/keyferry/keyferry/node/store"
+)
+
+// A Note is how the cluster knows a node.
+type Note struct {
+	Name        string `json:"name"`
+	PeerAddress string `json:"peer_address"`
+	WebURL      string `json:"webconf_url"`
+}
+
+func pathIn(dataDir string) string { return filepath.Join(dataDir, "member.json") }
+
+// Read returns the note in a data directory, or the zero Note if there is none.
+func Read(dataDir string) (Note, error) {
+	var n Note
+	b, err := os.ReadFile(pathIn(dataDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return n, nil
+	}
+	if err != nil {
+		return n, err
+	}
+	if err := json.Unmarshal(b, &n); err != nil {
+		return Note{}, fmt.Errorf("%s is damaged: %w", pathIn(dataDir), err)
+	}
+	return n, nil
+}
+
+// Write stores the note, unless it is there already.
+func Write(dataDir string, n Note) error {
+	if old, err := Read(dataDir); err == nil && old == n {
+		return nil
+	}
+	b, err := json.Marshal(n)
+	if err != nil {
+		return err
+	}
+	return store.WriteFile(pathIn(dataDir), append(b, '\n'))
+}
+
+// Remove deletes the note of a node that has left its cluster.
+func Remove(dataDir string) error {
+	if err := os.Remove(pathIn(dataDir)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// CheckName returns an error if a member is configured with another name than its own.
+func CheckName(dataDir, member, configured string) error {
+	if member == "" || member == configured {
+		return nil
+	}
+	return fmt.Errorf("the data in %s belongs to node %s, but this node is configured as %s. A member cannot be renamed: set name = %[2]q in the configuration",
+		dataDir, member, configured)
+}

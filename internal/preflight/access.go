@@ -1,0 +1,201 @@
+package preflight
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+
+	"github.com/keyferry/keyferry/internal/service"
+	"golang.org/x/sys/unix"
+)
+
+const (
+	read    = unix.R_OK
+	change  = unix.R_OK | unix.W_OK
+	fillDir = unix.R_OK | unix.W_OK | unix.X_OK
+)
+
+// access asks the kernel, so that access control lists and capabilities count.
+func access(path string, mode uint32) error {
+	return unix.Faccessat(unix.AT_FDCWD, path, mode, unix.AT_EACCESS)
+}
+
+func missing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// readable returns why the daemon cannot read a file.
+func (c *checker) readable(path string) error {
+	// systemd provides credentials only to the running service.
+	if strings.HasPrefix(path, "/run/credentials/") && access(path, read) != nil {
+		return &remedied{Unchecked, path + " is a systemd credential, which only the running service can read", "after the start, see \"keyferry status\""}
+	}
+	if err := c.usable(path, read); err != nil {
+		return err
+	}
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return failure(path+" is a directory", "name a file")
+	}
+	return nil
+}
+
+// writableDir returns why the daemon cannot create files in a directory.
+func (c *checker) writableDir(path string) error {
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		return failure(path+" is not a directory", "move that file away, or correct the setting")
+	}
+	return c.usable(path, fillDir)
+}
+
+// creatableDir is writableDir for a directory that the daemon or systemd creates if it is missing.
+func (c *checker) creatableDir(path string) error {
+	if !missing(path) {
+		return c.writableDir(path)
+	}
+	if c.Account.Unit.Provides(path) {
+		return nil
+	}
+	if err := c.sandbox(path, fillDir); err != nil {
+		return err
+	}
+	above := path
+	for missing(above) {
+		above = filepath.Dir(above)
+	}
+	if access(above, unix.W_OK|unix.X_OK) == nil {
+		return nil
+	}
+	return failure(fmt.Sprintf("%s does not exist, and user %s cannot create it", path, c.Account.User),
+		fmt.Sprintf("install -d -o %s -g %s %s", c.Account.User, c.group(), quoted(path)))
+}
+
+// sandbox returns why the unit keeps the daemon from a path. The checks themselves run outside the unit.
+func (c *checker) sandbox(path string, mode uint32) error {
+	paths := []string{path}
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		path, paths = real, append(paths, real)
+	}
+	for _, p := range paths {
+		if c.Account.Unit.Hides(p) {
+			return failure(service.UnitName+" hides "+p+" from the daemon", "use a place outside /home and /root, or change ProtectHome= or InaccessiblePaths= with \"systemctl edit keyferry\"")
+		}
+	}
+	if mode&unix.W_OK != 0 && c.Account.Unit.Protects(path) {
+		return failure(service.UnitName+" makes "+path+" read-only for the daemon", "use a place below /var, or add it to ReadWritePaths= with \"systemctl edit keyferry\"")
+	}
+	return nil
+}
+
+// usable returns why the daemon lacks a kind of access to path.
+func (c *checker) usable(path string, mode uint32) error {
+	if err := c.sandbox(path, mode); err != nil {
+		return err
+	}
+	switch err := access(path, mode); {
+	case err == nil:
+		return nil
+	case errors.Is(err, fs.ErrNotExist):
+		return failure(path+" does not exist", "create or mount it, or correct the setting")
+	case errors.Is(err, unix.EROFS):
+		return failure(path+" is on a read-only file system", "mount that for writing, or use another place")
+	case errors.Is(err, fs.ErrPermission):
+		return c.denied(path, mode)
+	default:
+		return failure(path+": "+err.Error(), "correct the path, or the file system that it is on")
+	}
+}
+
+// denied names what keeps the daemon out, which may be a directory on the way.
+func (c *checker) denied(path string, mode uint32) error {
+	verb := "read"
+	if mode&unix.W_OK != 0 {
+		verb = "write to"
+	}
+	text := fmt.Sprintf("user %s cannot %s %s", c.Account.User, verb, path)
+	at, info := obstacle(path)
+	if info == nil {
+		return failure(text, "check the permissions of the directories above it")
+	}
+	if at != path {
+		text += ", because of the permissions of " + at
+		if info.IsDir() {
+			mode = unix.X_OK
+		}
+	}
+	user, gid := c.Account.User, info.Sys().(*syscall.Stat_t).Gid
+	switch {
+	case gid != 0 && uint32(info.Mode().Perm()>>3)&mode == mode:
+		return failure(text, fmt.Sprintf("adduser %s %s, then restart the daemon if it runs", user, service.GroupName(gid)))
+	case mode == unix.X_OK:
+		return failure(text, fmt.Sprintf("setfacl -m u:%s:x %s", user, quoted(at)))
+	case info.Mode()&fs.ModeDevice != 0:
+		return failure(text, fmt.Sprintf("give the device a group with a udev rule, and add %s to that group", user))
+	case at == c.Path || mode == read && info.Mode()&0o111 != 0: // the daemon must not be able to change these
+		return failure(text, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), quoted(at)))
+	case info.IsDir():
+		return failure(text, fmt.Sprintf("chown -R %s: %s && chmod u+rwx %[2]s", user, quoted(at)))
+	case mode == read:
+		return failure(text, fmt.Sprintf("chown %s: %s && chmod u+r %[2]s", user, quoted(at)))
+	}
+	return failure(text, fmt.Sprintf("chown %s: %s && chmod u+rw %[2]s", user, quoted(at)))
+}
+
+// obstacle returns the last thing on the way to path that can be seen. It follows links, as those of certbot lead into a closed directory.
+func obstacle(path string) (string, fs.FileInfo) {
+	for range 255 { // links can form a loop
+		info, err := os.Lstat(path)
+		if err != nil {
+			path = filepath.Dir(path)
+			continue
+		}
+		target, err := os.Readlink(path)
+		if err != nil {
+			return path, info
+		}
+		if !filepath.IsAbs(target) {
+			target = filepath.Join(filepath.Dir(path), target)
+		}
+		path = target
+	}
+	return path, nil
+}
+
+// ownTree returns the first thing in a directory that the daemon cannot change, such as a file that root has left there.
+func (c *checker) ownTree(dir string) error {
+	return filepath.WalkDir(dir+"/", func(path string, d fs.DirEntry, err error) error {
+		mode := uint32(change)
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // a running daemon has removed it
+			return nil
+		case err != nil:
+			return err
+		case d.Name() == "lost+found":
+			return fs.SkipDir
+		case d.IsDir():
+			mode = fillDir
+		}
+		if errors.Is(access(path, mode), fs.ErrPermission) {
+			return failure(fmt.Sprintf("user %s cannot read and write %s", c.Account.User, path),
+				fmt.Sprintf("chown -R %s %s && chmod -R u+rwX %[2]s", c.Account.User, quoted(dir)))
+		}
+		return nil
+	})
+}
+
+func (c *checker) group() string { return service.GroupName(c.Account.GID) }
+
+var plainPath = regexp.MustCompile(`^[\w./+:@-]+$`)
+
+// quoted makes a path one word for a shell.
+func quoted(path string) string {
+	if plainPath.MatchString(path) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}

@@ -1,0 +1,80 @@
+package preflight
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/service"
+)
+
+// ChildCommand is the argument with which the program must call Child.
+const ChildCommand = "check-worker"
+
+// A Daemon is the process that answers on the configured socket. The zero Daemon is none.
+type Daemon struct {
+	PID int
+	UID uint32
+	// Cards are its modules for smart cards, whose logins a second process could end.
+	Cards []string
+	// Silent is true if it did not say which modules it has.
+	Silent bool
+}
+
+// Check runs all checks on the configuration file at path, which is absolute, with the permissions of the daemon. find returns the
+// daemon on a socket.
+func Check(ctx context.Context, path string, find func(ctx context.Context, socket string) Daemon) (Report, error) {
+	cfg, err := config.Read(path)
+	if err != nil {
+		return Report{Findings: []Finding{{Subject: "configuration", Result: Failed, Text: err.Error()}, withoutConfiguration}}, nil
+	}
+	account, err := service.Find(ctx, path, cfg.DataDir)
+	if err != nil {
+		return Report{}, err
+	}
+	q := request{Path: path, Account: account, Daemon: find(ctx, cfg.Socket), Listeners: listeners()}
+	r := Report{CheckedAs: describe(account)}
+	switch me := os.Geteuid(); {
+	case me == 0 && (account.UID != 0 || account.Unit != nil):
+		r.Findings, err = runAs(ctx, q)
+	case me == int(account.UID):
+		r.CheckedAs, r.Findings = account.User+", with the groups and capabilities of this command", run(ctx, q)
+	default:
+		err = fmt.Errorf("the daemon runs as %s (%s), and only that user or root can check its permissions: run this command as root", account.User, account.Why)
+	}
+	return r, err
+}
+
+// runAs runs the checks in a child with the account's user, groups, capabilities and environment.
+func runAs(ctx context.Context, q request) ([]Finding, error) {
+	in, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	var said strings.Builder
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", ChildCommand)
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = "/", q.Account.Environment(), q.Account.Credentials()
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(in), &said
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("nothing was checked, because this program does not run as %s: %w %s", describe(q.Account), err, strings.TrimSpace(said.String()))
+	}
+	var findings []Finding
+	err = json.Unmarshal(out, &findings)
+	return findings, err
+}
+
+// Child is the other end of runAs.
+func Child(ctx context.Context, in io.Reader, out io.Writer) error {
+	var q request
+	if err := json.NewDecoder(in).Decode(&q); err != nil {
+		return fmt.Errorf("this command is for \"keyferry serve --check\" to start: %w", err)
+	}
+	return json.NewEncoder(out).Encode(run(ctx, q))
+}

@@ -1,0 +1,139 @@
+package preflight
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/service"
+	"golang.org/x/sys/unix"
+)
+
+func (c *checker) ports() {
+	type port struct {
+		setting, address string
+		at               netip.AddrPort
+	}
+	ports := []port{{setting: "peer.listen", address: c.cfg.Peer.Listen}, {setting: "webconf.listen", address: c.cfg.WebConf.Listen}}
+	if m := c.cfg.Metrics; m != nil {
+		ports = append(ports, port{setting: "metrics.listen", address: m.Listen})
+	}
+	for i := range ports {
+		p := &ports[i]
+		at, err := net.ResolveTCPAddr("tcp", p.address)
+		if err != nil {
+			c.add(p.setting, Failed, err.Error(), "use an address of this machine, or only a port, such as :8443")
+			continue
+		}
+		p.at = at.AddrPort()
+		if j := slices.IndexFunc(ports[:i], func(other port) bool { return overlap(other.at, p.at) }); j >= 0 {
+			c.add(p.setting, Failed, fmt.Sprintf("port %d is also that of %s", at.Port, ports[j].setting), "give each its own port")
+			continue
+		}
+		c.port(p.setting, p.address, p.at)
+	}
+}
+
+// overlap reports whether two listeners would compete for a port. An address that is not valid stands for all, as in ":443".
+func overlap(a, b netip.AddrPort) bool {
+	all := func(ip netip.Addr) bool { return !ip.IsValid() || ip.Unmap().IsUnspecified() }
+	return a.Port() != 0 && a.Port() == b.Port() && (all(a.Addr()) || all(b.Addr()) || a.Addr().Unmap() == b.Addr().Unmap())
+}
+
+// port listens for a moment, which is the only test that considers all of the kernel's rules.
+func (c *checker) port(setting, address string, at netip.AddrPort) {
+	ln, err := net.Listen("tcp", address)
+	switch {
+	case err == nil:
+		ln.Close()
+		c.ok(setting, "%s is free, and the daemon may listen there", address)
+	case errors.Is(err, unix.EADDRINUSE):
+		c.portInUse(setting, address, at)
+	case errors.Is(err, unix.EACCES) && c.Account.Unit.Grants("CAP_NET_BIND_SERVICE"):
+		c.add(setting, Unchecked, "this command lacks the capability for "+address+" that "+service.UnitName+" has", "run it as root")
+	case errors.Is(err, unix.EACCES):
+		c.add(setting, Failed, fmt.Sprintf("user %s may not listen on port %d", c.Account.User, at.Port()),
+			"start the daemon with AmbientCapabilities=CAP_NET_BIND_SERVICE, as the packaged unit does, or use a port above 1023")
+	case errors.Is(err, unix.EADDRNOTAVAIL):
+		c.add(setting, Failed, fmt.Sprintf("this machine does not have the address of %s", address), fmt.Sprintf("to listen on all addresses, use \":%d\"", at.Port()))
+	default:
+		c.add(setting, Failed, err.Error(), "correct the setting")
+	}
+}
+
+func (c *checker) portInUse(setting, address string, at netip.AddrPort) {
+	own := false
+	for _, l := range c.Listeners {
+		if !overlap(l.Address, at) {
+			continue
+		}
+		// Only root can see the sockets of the daemon's process, since that forbids debugging.
+		if own = c.ownDaemon && (l.PID == c.Daemon.PID || l.PID == 0 && l.UID == c.Daemon.UID); !own {
+			c.add(setting, Failed, address+" is in use by "+l.holder(), "stop that program, or change "+setting)
+			return
+		}
+	}
+	switch {
+	case own:
+		c.ok(setting, "the daemon of this node listens on port %d", at.Port())
+	case c.ownDaemon:
+		c.add(setting, Unchecked, address+" is in use, perhaps by the daemon of this node", "see \"ss -ltnp\"")
+	default:
+		c.add(setting, Failed, address+" is in use", "find the program with \"ss -ltnp\" and stop it, or change "+setting)
+	}
+}
+
+func lookupHost(ctx context.Context, host string) ([]netip.Addr, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+}
+
+// addresses checks what this machine can know about the addresses that others use.
+func (c *checker) addresses(ctx context.Context, lookup func(context.Context, string) ([]netip.Addr, error)) {
+	host, port, _ := net.SplitHostPort(c.cfg.Peer.Address) // the configuration is valid
+	c.address(ctx, lookup, "peer.address", host, port, c.cfg.Peer.Listen, "other nodes")
+	u, _ := url.Parse(c.cfg.WebConf.URL)
+	c.address(ctx, lookup, "webconf.url", u.Hostname(), cmp.Or(u.Port(), "443"), c.cfg.WebConf.Listen, "browsers")
+}
+
+func (c *checker) address(ctx context.Context, lookup func(context.Context, string) ([]netip.Addr, error), setting, host, port, listen, who string) {
+	const other = "\"keyferry configure --host HOST\""
+	if ip, err := netip.ParseAddr(host); host == "" || host == "localhost" || err == nil && (ip.IsLoopback() || ip.IsUnspecified()) {
+		c.add(setting, Warning, who+" can reach "+net.JoinHostPort(host, port)+" only from this machine", "set its name or address with "+other)
+		return
+	}
+	listenHost, listenPort, _ := net.SplitHostPort(listen)
+	if listenPort != port || listenHost == "localhost" || net.ParseIP(listenHost).IsLoopback() {
+		c.add(setting, Unchecked, fmt.Sprintf("%s connect to %s, and the daemon listens on %s", who, net.JoinHostPort(host, port), listen), "unless a proxy forwards the connections, correct one of the two")
+		return
+	}
+	ips, err := lookup(ctx, host)
+	if err != nil {
+		c.add(setting, Warning, "this machine cannot resolve "+host, "add it to DNS, or set another name or address with "+other)
+		return
+	}
+	switch i := slices.IndexFunc(ips, func(ip netip.Addr) bool { return !ip.IsLoopback() && !ip.IsLinkLocalUnicast() }); {
+	case i < 0: // as with the line for 127.0.1.1 in Debian's /etc/hosts
+		c.add(setting, Unchecked, fmt.Sprintf("%s is a loopback address here, which does not show whether %s can resolve it", host, who), "run \"getent hosts "+host+"\" on another machine; if that fails, use "+other)
+	case slices.ContainsFunc(ips, isLocal):
+		c.ok(setting, "%s is an address of this machine; firewalls must let %s reach port %s", host, who, port)
+	default:
+		c.add(setting, Warning, fmt.Sprintf("%s is %s, which is not an address of this machine", host, ips[i].Unmap()), "unless that forwards the connections, correct DNS or use "+other)
+	}
+}
+
+// isLocal reports whether other machines can reach this one at ip.
+func isLocal(ip netip.Addr) bool {
+	own, _ := net.InterfaceAddrs() // without them, no address counts as local
+	return !ip.IsLoopback() && slices.ContainsFunc(own, func(a net.Addr) bool {
+		n, ok := a.(*net.IPNet)
+		return ok && n.IP.Equal(ip.AsSlice())
+	})
+}

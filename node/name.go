@@ -1,0 +1,28 @@
+package node
+
+import (
+	"crypto/x509"
+
+	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/node/store"
+)
+
+// checkName refuses the data of a member that has another name. A record that cannot be read is reported where it is used.
+func checkName(s *store.Store, cfg Config) error {
+	rec, err := store.Get[identityRecord](s, store.Identity, store.Single)
+	if err != nil || !rec.Complete || rec.Leaving {
+		return nil
+	}
+	pic, err := x509.ParseCertificate(rec.Identity)
+	if err != nil {
+		return nil
+	}
+	return membernote.CheckName(cfg.Dir, pic.Subject.CommonName, cfg.Name)
+}
+
+// noteName records the node's name and addresses, which then no longer follow the host name. A node starts on a full disk, too.
+func (n *Node) noteName() {
+	if err := membernote.Write(n.cfg.Dir, membernote.Note{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL}); err != nil {
+		n.log.Warn("the name and addresses of this node cannot be recorded in its data directory", "error", err)
+	}
+}
