@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -121,6 +122,8 @@ func TestOperatorRecoversKey(t *testing.T) {
 	n.must("", "policies", "set", "escrow.recover", "--needs", "1", "--role", "auditor") // at a console one more
 	approved := func() {
 		t.Helper()
+		// A daemon that has just started answers before its slots are open.
+		n.wait("the slots are open", func() bool { return n.slot("pki").State == cluster.Active && n.slot("vault").State == cluster.Active })
 		if _, err := n.keyferry("", "escrow", "recover", "root-2026"); err == nil || !strings.Contains(err.Error(), "approval of 2 people") {
 			t.Fatalf("without an approval: %v", err)
 		}
