@@ -47,8 +47,9 @@ type Situation struct {
 	OwnerEnds       time.Time
 	IdentityEnds    map[string]time.Time // by node
 	Unnamed         map[string]string    // by node: see node.Unnamed
-	Swappable       string               // see node.Config
-	Console         webcert.Status       // of this node
+	Reloaded        node.Reloaded
+	Swappable       string         // see node.Config
+	Console         webcert.Status // of this node
 
 	AppWaits map[string]string    // application -> what it waits for on this node
 	AppAgain map[string]time.Time // when a restart that failed is tried again on this node
@@ -91,6 +92,7 @@ func (s *Source) Look(m *node.Member) *Situation {
 	if s.Console != nil {
 		v.Console = s.Console.Status()
 	}
+	v.Reloaded = m.Node().LastReload()
 	v.AppHolds = map[string]map[string]apps.Hold{}
 	for name, a := range v.State.Apps {
 		v.AppHolds[name] = m.Apps.Holds(name)
