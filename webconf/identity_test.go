@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -69,6 +70,12 @@ func identityPages(v *situation.Situation, text string) []page {
 			f.fail(map[string]string{"trust": "trusting", "renew": "certificate"}[f.Name], "%s", text)
 			list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Form: f, Data: data})
 		}
+	}
+	for _, serves := range []bool{true, false} {
+		data := newIdentityView(v.Node, identitiesOf(v, text, full))
+		data.Serves, data.Console = serves, webcert.Status{File: text, Refused: &webcert.Error{Cause: text, Remedy: text},
+			Certificate: &webcert.Certificate{Names: []string{text, "*.pki.example"}, Issuer: text, Fingerprint: "AA:BB", Expires: v.Now.Add(time.Hour)}}
+		list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: data})
 	}
 	many := plainSituation(mostMatrix+1, 0, 0)
 	list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: newIdentityView(v.Node, identitiesOf(many, text, some))})

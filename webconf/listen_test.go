@@ -2,9 +2,12 @@ package webconf
 
 import (
 	"bufio"
+	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -65,6 +68,35 @@ func TestCrowd(t *testing.T) {
 	served.Close() // as net/http may
 	if c.all != most-1 || len(c.open) != 2 {
 		t.Errorf("after one has left: %d connections of %d addresses", c.all, len(c.open))
+	}
+}
+
+// TestCrowdBehindProxy: the connections of a proxy count for its clients, so the oldest one is not the one that goes.
+func TestCrowdBehindProxy(t *testing.T) {
+	c := newCrowd(nil, 3)
+	enter := func(client string) (g, goes *guest) {
+		g = &guest{crowd: c, from: network("127.0.0.1")}
+		goes = c.enter(g)
+		countFor(httptest.NewRequestWithContext(withGuest(t.Context(), tls.Server(g, nil)), get, "/", nil), netip.MustParseAddr(client))
+		return g, goes
+	}
+	person, _ := enter("192.0.2.1")
+	first, _ := enter("192.0.2.2")
+	enter("192.0.2.2")
+	if _, goes := enter("192.0.2.2"); goes != first {
+		t.Errorf("%+v has to go", goes)
+	}
+	c.leave(person)
+	if c.move(person, network("192.0.2.3")); c.all != 3 || len(c.open) != 1 {
+		t.Errorf("after one has left: %d connections of %d addresses", c.all, len(c.open))
+	}
+}
+
+func TestOriginOf(t *testing.T) {
+	for address, want := range map[string]string{"https://Node1.example:443/": "https://node1.example", "https://node1:8443": "https://node1:8443", "https://[::1]:443": "https://[::1]"} {
+		if got := originOf(address); got != want {
+			t.Errorf("%s: %s, want %s", address, got, want)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 
@@ -18,9 +19,14 @@ func (s *Server) trusted() proxies.Trusted {
 	return nil
 }
 
+// client returns who has sent a request, and whether a trusted proxy says so.
+func (s *Server) client(r *http.Request) (_ netip.Addr, forwarded bool) {
+	return s.trusted().Client(r.RemoteAddr, r.Header.Values("X-Forwarded-For"))
+}
+
 // clientAddress is what RealIP returns. It is empty on the Unix socket.
 func (s *Server) clientAddress(r *http.Request) string {
-	if a, _ := s.trusted().Client(r); a.IsValid() {
+	if a, _ := s.client(r); a.IsValid() {
 		return a.String()
 	}
 	return ""
@@ -28,7 +34,7 @@ func (s *Server) clientAddress(r *http.Request) string {
 
 // forwarded reports whether a trusted proxy has sent the request for somebody else.
 func (c *call) forwarded() bool {
-	_, forwarded := c.srv.trusted().Client(c.Request())
+	_, forwarded := c.srv.client(c.Request())
 	return forwarded
 }
 

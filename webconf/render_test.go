@@ -410,7 +410,7 @@ func outsidePages(text string) []page {
 		{Name: "passkey", Title: "Log in with a passkey", Script: passkeyScript, Data: passkeyView{Act: "get", Options: `{"a":"` + text + `"}`, Action: "/login/passkey", Next: text, Button: "Log in", Other: "/login"}},
 		{Name: "passkey", Title: "Log in with a passkey", Script: passkeyScript, Form: failed("passkey", text), Data: passkeyView{Act: "get", Options: "{}", Action: "/login/passkey", Next: "/", Button: "Log in", Other: "/login"}},
 		{Name: "setup", Title: "First start", Form: newForm("setup", nil), Data: setupView{"AA:BB", "ca"}},
-		{Name: "setup", Title: "First start", Form: failed("setup", text), Data: setupView{"AA:BB", text}},
+		{Name: "setup", Title: "First start", Form: failed("setup", text), Data: setupView{"", text}},
 		{Name: "removed", Title: "Removed", Data: removedView{"node1", text, text, time.Now(), nil}},
 		{Name: "removed", Title: "Removed", Data: removedView{"node1", text, text, time.Now(), &node.LeftBehind{Node: text, Time: time.Now(), By: text}}},
 		{Name: "onward", Title: "One moment", Data: "/login?next=" + text},

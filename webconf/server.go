@@ -88,7 +88,7 @@ func (s *Server) Handler() http.Handler {
 	programs := s.router(signRoutes(), (*call).fromProgram, apiError)
 	health := s.Health()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if client, forwarded := s.trusted().Client(r); forwarded {
+		if client, forwarded := s.client(r); forwarded {
 			countFor(r, client)
 		}
 		if forBalancers(r) {

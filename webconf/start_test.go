@@ -239,7 +239,7 @@ func startPages(text string) (list []page) {
 			page{Name: "entering", Title: "Enter", Refresh: 2, Data: enteringView{node.Entry{Founding: founding, Stage: cluster.Connecting}, "AA:BB", founding}},
 			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Account: text, Fingerprint: "AA:BB", Founding: founding}},
 			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Founding: founding, Warning: text}},
-			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Running: true}})
+			page{Name: "entered", Title: "Entered", Data: doneView{Node: "node1", Cluster: text, Running: true}})
 	}
 	return list
 }

@@ -3,7 +3,6 @@ package proxies
 
 import (
 	"fmt"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -33,15 +32,15 @@ func Parse(list []string) (Trusted, error) {
 	return t, nil
 }
 
-// Client returns the address of whoever has sent a request, and whether a trusted proxy has named it. Each proxy appends the address
-// of its own client, so the rightmost entry that is not a trusted proxy is the last one that nobody could forge. The address is
-// invalid for a request that did not come over IP.
-func (t Trusted) Client(r *http.Request) (client netip.Addr, forwarded bool) {
-	client = address(r.RemoteAddr)
+// Client returns who has sent a request that came from peer with these lines of X-Forwarded-For, and whether a trusted proxy has named
+// them. Each proxy appends the address of its own client, so the rightmost entry that is not a trusted proxy is the last one that
+// nobody could forge. The address is invalid if peer has none.
+func (t Trusted) Client(peer string, forwardedFor []string) (client netip.Addr, forwarded bool) {
+	client = address(peer)
 	if !t.has(client) {
 		return client, false
 	}
-	for _, entry := range slices.Backward(strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")) {
+	for _, entry := range slices.Backward(strings.Split(strings.Join(forwardedFor, ","), ",")) {
 		a := address(entry)
 		if !a.IsValid() {
 			break

@@ -1,7 +1,6 @@
 package proxies
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 )
@@ -32,7 +31,7 @@ func TestClient(t *testing.T) {
 		{"nothing beyond what is no address", "10.0.0.1:5", []string{"192.0.2.9, unknown"}, "10.0.0.1", false},
 		{"Unix socket", "@", []string{"192.0.2.9"}, "invalid IP", false},
 	} {
-		got, forwarded := trusted.Client(&http.Request{RemoteAddr: c.from, Header: http.Header{"X-Forwarded-For": c.header}})
+		got, forwarded := trusted.Client(c.from, c.header)
 		if got.String() != c.want || forwarded != c.forwarded {
 			t.Errorf("%s: %v, %v; want %s, %v", c.name, got, forwarded, c.want, c.forwarded)
 		}
