@@ -107,6 +107,7 @@ var kinds = map[string]kind{
 	"act.end":             {func() Command { return new(EndAct) }, 1, MayEndAct, true},
 	"act.record":          {func() Command { return new(RecordAct) }, 1, MayReport, true},
 	"audit.sign":          {func() Command { return new(SignAudit) }, 1, MayReport, true},
+	"notices.record":      {func() Command { return new(RecordNotices) }, 4, MayReport, true},
 	"note":                {func() Command { return new(RecordNote) }, 1, MayReport, true},
 
 	recoveryCode:       {func() Command { return new(SetRecoveryCode) }, 3, MayManageBackups, false},

@@ -196,6 +196,7 @@ func TestAuthorization(t *testing.T) {
 		"app.remove":          {&RemoveApp{Name: "ejbca"}, operators},
 		"app.run":             {&ReportRun{App: "ejbca", Run: Run{OK: true}}, nodes},
 		"certificate.keep":    {&KeepCertificate{CertificateRecord{Slot: "payments", Key: "key-1", As: KeptPurpose}}, nodes},
+		"notices.record":      {&RecordNotices{Version: 1}, nodes},
 		"app.turn":            {&TakeTurn{App: "ejbca", Way: TurnSafe, Seconds: 150}, nodes},
 		signingAdd:            {&AddSigningClient{Client: testClient("build")}, operators},
 		"signing.resume":      {&ResumeSigningClient{Name: "build", Slot: "payments"}, operators},

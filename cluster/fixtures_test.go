@@ -266,6 +266,7 @@ func backupHistory() []step {
 		{"node1", daemon1, &ReportBackedUp{Slot: "payments", Files: []StoredBackup{{Target: "nas", File: "keyferry.tar", ID: "backup-1", Created: epoch, Index: 7, Local: true,
 			Opens: strings.Repeat("c0", 32), Keys: make([]byte, KeyMarkSize)}}}},
 		{"node1", daemon1, &RecordDrill{testDrill("drill-1")}},
+		{"node1", daemon1, testNotices()},
 	}
 }
 

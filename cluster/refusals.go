@@ -287,6 +287,10 @@ var refusals = map[string]refusal{
 	"trail-signed":        {Conflict, "node %q has already signed the audit log up to entry %s"},
 	"trail-signed-before": {Conflict, "node %q has signed with another identity than it has now: it signs again"},
 
+	// Notifications.
+	"notices-changed": {Conflict, "another node has changed the record of notifications"},
+	"notices-full":    {Full, "%s notifications are recorded, which is the maximum"},
+
 	// Backups.
 	"recovery-code-exists":   {Conflict, "this cluster already has a recovery code, created on %s: enter that one, or replace it"},
 	"recovery-code-changed":  {Changed, "somebody else has replaced the recovery code: reload the page"},

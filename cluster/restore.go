@@ -154,6 +154,7 @@ func (s *State) goOn(r Restoring, m Meta) error {
 		}
 	}
 	s.Invites, s.Approvals, s.Lease = nil, nil, Lease{}
+	s.Notices = Notices{} // what was open or owed at the time of the backup has long been reported
 	s.Cluster.Generation = r.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
 	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]

@@ -122,6 +122,7 @@ func (s *State) encode(to io.Writer) error {
 	}
 	s.encodeLost(w)
 	s.encodeBackup(w)
+	s.encodeNotices(w)
 	if !s.Escrow.IsZero() {
 		e := s.Escrow
 		e.Keys, e.Replacements = nil, nil
@@ -361,6 +362,10 @@ func (r *reader) family(raw rawRecord) error {
 		return within(s.Destroyed, r.order, func(d *Destruction) error { return set(&d.Nodes, raw.Key, raw.Value) })
 	case "refusal":
 		return within(s.Packages, r.pkg, func(p *Package) error { return set(&p.Refusals, raw.Key, raw.Value) })
+	case "notices":
+		return unmarshal(raw.Value, &s.Notices)
+	case "notice":
+		return set(&s.Notices.List, raw.Key, raw.Value)
 	case "escrow":
 		return unmarshal(raw.Value, &s.Escrow)
 	case "escrowed":

@@ -49,6 +49,8 @@ type State struct {
 
 	SigningClients map[string]SigningClient `json:"signing_clients,omitempty" since:"3"` // by name: programs that have digests signed
 
+	Notices Notices `json:"notices,omitzero" since:"4"`
+
 	Forced []Forced          `json:"forced,omitempty" since:"2"` // each time that a node was forced to rule, oldest first
 	Stolen map[string]Stolen `json:"stolen"`                     // by KeyHash of the identity key that the node had last
 }

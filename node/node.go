@@ -10,10 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/backups"
@@ -81,6 +83,9 @@ type Config struct {
 	// Heartbeat and Silence are those of the cluster.Config. Tests on busy machines lengthen them.
 	Heartbeat, Silence time.Duration
 
+	// Notify is how long notifications wait; notify.Default when zero. Tests shorten it.
+	Notify notify.Timing
+
 	// SelfTest stands around the automatic self-test of a module's library, when it is set: tests share one result among their nodes.
 	SelfTest func(library string, test func() ([]hsm.Ability, error)) ([]hsm.Ability, error)
 }
@@ -104,6 +109,7 @@ type Node struct {
 	sealer *nodekey.Key
 
 	started   time.Time
+	reporter  atomic.Pointer[notify.Reporter]
 	registry  *modules.Registry
 	entrance  *Entrance
 	codes     *startCodes

@@ -71,6 +71,8 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("GET "+keysync.ReceiptPath+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeReceipt(w, r) })
 	mux.HandleFunc("GET "+hsms.Path, func(w http.ResponseWriter, r *http.Request) { p.m.HSMs.Serve(w, r) })
 	mux.HandleFunc("GET "+restore.DrillPath+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Restores.ServeDrill(w, r) })
+	mux.HandleFunc("POST "+problemsPath, p.serveProblems)
+	mux.HandleFunc("POST "+notifyPath, p.serveNotify)
 	mux.HandleFunc("GET "+statePath, p.serveState)
 	mux.HandleFunc("GET "+keysync.PackagePath+"{digest}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServePackage(w, r) })
 	mux.HandleFunc("GET "+keysync.DataPath+"{slot}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeData(w, r) })
@@ -106,6 +108,9 @@ func (p *Peers) own() acts.Health {
 		}
 	}
 	p.mu.Unlock()
+	if r := p.m.node.Reporter(); r != nil {
+		h.Notifies = len(r.Outlets()) > 0
+	}
 	h.Reach, _ = p.m.Cluster.Reach() // zero: not known
 	for name, mod := range p.m.node.ModuleHealth() {
 		if !mod.Up {

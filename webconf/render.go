@@ -141,6 +141,7 @@ func menuOf(v *situation.Situation, actor cluster.Actor) []menuEntry {
 		{"/people", "People", "people", false, 0, "", ""},
 		{"/cluster", "Cluster", "cluster", false, 0, "", ""},
 		{"/identity", "Identity and trust", "identity", true, 0, "", ""},
+		{paths.Notifications, "Notifications", "alert", true, 0, "", ""},
 		{"/backups", "Backups", "package", false, 0, "", ""},
 		{paths.Escrow, "Key escrow", "key", true, 0, "", ""},
 		{"/jobs", "Jobs", "jobs", false, 0, "", ""},

@@ -39,7 +39,7 @@ const (
 
 // consoleRoutes is every page and form of WebConf.
 func consoleRoutes() []route {
-	return slices.Concat(loginRoutes(), slotRoutes(), keyRoutes(), peopleRoutes(), clusterRoutes(), backupRoutes(), checklistRoutes(), destinationRoutes(), cardRoutes(), escrowRoutes())
+	return slices.Concat(loginRoutes(), slotRoutes(), keyRoutes(), peopleRoutes(), clusterRoutes(), backupRoutes(), checklistRoutes(), destinationRoutes(), cardRoutes(), escrowRoutes(), notificationRoutes())
 }
 
 // loginRoutes is how people come in, and what they keep for themselves.
@@ -276,7 +276,7 @@ const v1 = "/api/v1"
 
 // apiRoutes is the JSON API of the Unix socket.
 func apiRoutes() []route {
-	return slices.Concat(apiClusterRoutes(), apiSlotRoutes(), apiKeyRoutes(), apiPeopleRoutes(), apiWorkRoutes(), apiBackupRoutes(), apiChecklistRoutes(), apiDestinationRoutes(), apiCardRoutes(), apiEscrowRoutes())
+	return slices.Concat(apiClusterRoutes(), apiSlotRoutes(), apiKeyRoutes(), apiPeopleRoutes(), apiWorkRoutes(), apiBackupRoutes(), apiChecklistRoutes(), apiDestinationRoutes(), apiCardRoutes(), apiEscrowRoutes(), apiNotificationRoutes())
 }
 
 // apiClusterRoutes is the nodes, their identities and trust.

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/notify/onnode"
 	"github.com/keyferry/keyferry/internal/proxies"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
@@ -78,6 +79,7 @@ func New(cfg Config) (*Server, error) {
 	s.certificate, s.now.Console = cfg.Certificate, cfg.Certificate
 	s.sessions.idle = s.sessionIdle
 	cfg.Node.KeepSessions(sessionKeeper{s})
+	onnode.Attach(cfg.Node, &s.now, cfg.Log.With("part", "notify"))
 	return s, nil
 }
 

@@ -29,9 +29,9 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/keyfile", "internal/preflight", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/words"},
-	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
-	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/keyfile", "internal/notify", "internal/preflight", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/words"},
+	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/notify/onnode", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
+	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/notify", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "internal/child", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
 	"node/approvals":           {"cluster", "internal/backedup", "internal/whocan", "node/acts", "node/coverage", "node/people"},
 	"node/audit":               {"cluster", "identity", "node/acts", "node/store", "syncpkg"},
@@ -68,11 +68,12 @@ var house = map[string][]string{
 	"internal/certs":           {"pubkey"},
 	"internal/checklist":       {"cluster", "internal/backedup", "node/acts"},
 	"internal/config":          {"cluster", "identity", "internal/membernote", "internal/notify", "internal/notify/send", "internal/proxies", "internal/webcert", "node", "node/apps", "node/audit", "node/backups", "node/libraries", "node/nodekey", "node/people", "syncpkg"},
-	"internal/notify":          {},
+	"internal/notify":          {"cluster"},
 	"internal/configure":       {"internal/config", "internal/membernote", "internal/service", "node/libraries", "node/store"},
 	"internal/membernote":      {"node/store"},
 	"internal/service":         {"internal/config"},
 	"internal/preflight":       {"hsm", "identity", "internal/config", "internal/membernote", "internal/service", "node/apps", "node/backups", "node/codefiles", "node/libraries", "syncpkg"},
+	"internal/notify/onnode":   {"cluster", "internal/notify", "node", "node/acts", "node/nodekey", "webconf/paths", "webconf/situation", "webconf/words"},
 	"internal/access":          {},
 	"internal/notify/send":     {"identity", "internal/notify", "internal/outward"},
 	"internal/outward":         {"identity"},
@@ -107,7 +108,7 @@ var house = map[string][]string{
 	"cluster/link":             {"cluster/retry"},
 	"cluster/link/linktest":    {},
 	"webconf/paths":            {},
-	"webconf/situation":        {"cluster", "hsm", "internal/backedup", "internal/checklist", "internal/webcert", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
+	"webconf/situation":        {"cluster", "hsm", "internal/backedup", "internal/checklist", "internal/notify", "internal/webcert", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
 }
 
 // owners of large libraries. What belongs to a package belongs to its parts, too.

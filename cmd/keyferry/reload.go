@@ -53,6 +53,7 @@ func (d *daemon) parts() []part {
 	return []part{
 		d.prepareLog,
 		d.prepareNode,
+		d.prepareRecipients,
 		d.prepareCertificate,
 		d.prepareProxies,
 	}
@@ -74,6 +75,15 @@ func (d *daemon) prepareCertificate(cfg config.File) (func(), error) {
 func (d *daemon) prepareProxies(cfg config.File) (func(), error) {
 	trusted, err := cfg.WebConf.Proxies()
 	return func() { d.web.TrustProxies(trusted) }, err
+}
+
+// prepareRecipients refuses a reload for a secret that cannot be read. At a start the recipient stays, and its deliveries fail.
+func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
+	recipients, err := cfg.Recipients()
+	if err != nil {
+		return nil, err
+	}
+	return func() { d.node.Reporter().SetRecipients(recipients) }, cfg.CheckRecipientFiles()
 }
 
 // configure gives the parts their settings at the start.

@@ -103,10 +103,22 @@ func serve(ctx context.Context, path string, logTo io.Writer, tests ...func(*nod
 		return err
 	}
 	d.configure()
+	defer d.report(ctx)()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go d.webCert.Watch(ctx)
 	return d.listen(ctx, hangup)
+}
+
+// report sends notifications until the function that it returns is called.
+func (d *daemon) report(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var reporter sync.WaitGroup
+	reporter.Go(func() { d.node.Reporter().Run(ctx) })
+	return func() {
+		cancel()
+		reporter.Wait()
+	}
 }
 
 // listen answers until ctx ends or a listener fails.

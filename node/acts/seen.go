@@ -37,6 +37,7 @@ type Health struct {
 	Modules    []string  `json:"modules_down,omitempty"`
 	Sees       []string  `json:"sees,omitempty"`      // other nodes that answer it
 	DiskFull   bool      `json:"disk_full,omitempty"` // there is no room for what it has to keep
+	Notifies   bool      `json:"notifies,omitempty"`  // its configuration has recipients
 
 	Uptime time.Duration `json:"uptime,omitempty"` // a duration, because clocks differ
 

@@ -43,6 +43,7 @@ var (
 	Registered   = []byte("registered")    // module name -> what people have registered
 	Certificates = []byte("certificates")  // slot/key -> records of its certificates, while the cluster cannot keep them
 	HSMs         = []byte("hsms")          // other node -> what it told about its HSMs
+	Notices      = []byte("notices")       // what the node has reported without the cluster
 )
 
 // Single is the key of a bucket with one record.
@@ -64,7 +65,7 @@ func Open(dir string, write func(place string, write func() error) error) (*Stor
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
-		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs, Certificates} {
+		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs, Certificates, Notices} {
 			if _, err := tx.CreateBucketIfNotExists(b); err != nil {
 				return err
 			}

@@ -29,6 +29,8 @@ func Destroy(slot, fingerprint string) string { return Key(slot, fingerprint) + 
 
 const Waiting = "/sync/waiting"
 
+const Notifications = "/notifications"
+
 func Package(digest string) string { return "/sync/packages/" + url.PathEscape(digest) }
 
 func Receipt(id, nodeName string) string {

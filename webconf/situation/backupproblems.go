@@ -30,6 +30,9 @@ func (p Problem) Passing() bool { return p.Path == paths.BackupsPending }
 
 // backupProblems tells of what the stored backups would not restore, and of destinations and drills that fail.
 func (v *Situation) backupProblems() []Problem {
+	if v.keyless {
+		return nil
+	}
 	b := NewBackups(v)
 	var list []Problem
 	if n := len(b.Still); n > 0 && len(b.After.Nodes) == 0 { // a restore by an older program has no checklist

@@ -63,7 +63,10 @@ type Situation struct {
 	Tasks    []issuing.Task    // certificates that expire or are missing on this node
 	CAs      []issuing.CA      // keys on this node with a valid CA certificate
 
+	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
+
 	backedUp *backedUpCache // nil: see BackedUp
+	keyless  bool           // see LookHere
 }
 
 // A Source gathers the situation of a node for one answer after the other, and keeps what takes long to find.
@@ -83,10 +86,18 @@ func (s *Source) Coverage(m *node.Member) ([]coverage.KeyCoverage, coverage.Summ
 // Look gathers the situation. It asks no HSM and no other node.
 func (s *Source) Look(m *node.Member) *Situation {
 	list, summary, turn := s.coverage.get(m)
+	v := s.LookHere(m)
+	v.Coverage, v.Summary, v.Turn, v.Waiting, v.keyless = list, summary, turn, s.waiting.get(m), false
+	return v
+}
+
+// LookHere is Look without the comparison of keys and backups, which takes long in a large cluster. It is enough for the problems
+// of Local kinds.
+func (s *Source) LookHere(m *node.Member) *Situation {
 	v := &Situation{
 		Now: time.Now(), Node: m.Name(), State: m.State(), Status: m.Cluster.Status(), Slots: m.Slots.Here(), Limits: m.Modules.KeyLimits(), Needs: m.Custody.Needs(),
 		Modules: m.Node().ModuleHealth(), Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(), Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
-		Coverage: list, Summary: summary, Turn: turn, Waiting: s.waiting.get(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, IdentityEnds: map[string]time.Time{}, Unnamed: map[string]string{}, ClockLimit: m.Settings.ClockLimit(),
+		keyless: true, Failing: failingRecipients(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, IdentityEnds: map[string]time.Time{}, Unnamed: map[string]string{}, ClockLimit: m.Settings.ClockLimit(),
 	}
 	v.backedUp = &s.backedUp
 	if s.Console != nil {

@@ -120,6 +120,8 @@ var actWords = map[string]string{
 	"slot.code-differs": "Code of a token changed by another program",
 	"node.configure":    "Configuration reloaded",
 	"node.protect":      "Protection of stored codes changed",
+	"notices.record":    "Notifications recorded",
+	"notification.test": "Test message sent",
 	"node.unseal":       "Node key unsealed",
 	"slot.rotate":       "Generated code replaced",
 	"slot.try-code":     "Stored code checked",

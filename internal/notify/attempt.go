@@ -1,0 +1,91 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+const (
+	maxLetters = 100 // in one parcel
+	maxSenders = 3   // nodes that try in one attempt
+)
+
+// An attempt delivers what is due to one recipient.
+type attempt struct {
+	recipient string
+	senders   []string
+	notices   []cluster.Notice
+	letters   []Letter // one for each notice
+}
+
+// plan returns the attempts that are due, from what is written in the ledger.
+func (b *book) plan(s Standing) (list []attempt) {
+	l, at, t := edit(b.keeper.read()), time.Now(), b.r.timing
+	for _, r := range l.Recipients {
+		// A longer wait than MaxRetry is by the clock of another leader.
+		if wait := r.Next.Sub(at); b.busy[r.Name] || wait > 0 && wait <= t.MaxRetry {
+			continue
+		}
+		repeat := r.Repeat > 0 && (r.Failures > 0 || at.Sub(b.repeated[r.Name]) > r.Repeat-t.Every)
+		a := attempt{recipient: r.Name, senders: senders(r, b.r.node, s.Answering), notices: l.due(r, repeat)}
+		if len(a.notices) == 0 {
+			continue
+		}
+		for _, n := range a.notices {
+			a.letters = append(a.letters, b.letter(n, s.Cluster))
+		}
+		if b.busy[r.Name] = true; repeat {
+			b.repeated[r.Name] = at
+		}
+		list = append(list, a)
+	}
+	return list
+}
+
+// senders are the nodes that try: first the one that succeeded last, then this one. After a failure the next ones have their turn.
+func senders(r cluster.NoticeRecipient, self string, answering []string) []string {
+	var nodes []string
+	for _, node := range slices.Concat([]string{r.By, self}, r.Nodes) {
+		if slices.Contains(r.Nodes, node) && !slices.Contains(nodes, node) && (node == self || slices.Contains(answering, node)) {
+			nodes = append(nodes, node)
+		}
+	}
+	if len(nodes) <= maxSenders {
+		return nodes
+	}
+	return slices.Concat(nodes, nodes)[max(r.Failures, 0)*maxSenders%len(nodes):][:maxSenders]
+}
+
+// letter words a notice: as the last look did or, if that did not find it, by its kind.
+func (b *book) letter(n cluster.Notice, clusterName string) Letter {
+	f, found := b.found[n.ID]
+	if !found || !n.Ended.IsZero() {
+		f = Finding{Wording: b.r.host.Describe(n)}
+	}
+	if n.Removed != "" {
+		f.Wording.Text += fmt.Sprintf(" This is no longer watched, because %s is no longer a member of the cluster.", n.Removed)
+	}
+	return Letter{Labeled: f.Labeled, Message: Message{ID: n.ID, Kind: n.Kind, Severity: n.Severity, Cluster: clusterName, Node: n.Node, Subject: n.Subject,
+		Text: f.Wording.Text, Remedy: f.Wording.Remedy, URL: f.Wording.URL, Began: n.Began, Ended: n.Ended}}
+}
+
+// run sends parcel after parcel. When a node fails, the next one goes on.
+func (a attempt) run(ctx context.Context, r *Reporter) result {
+	res, done := result{recipient: a.recipient}, 0
+	for _, node := range a.senders {
+		for done < len(a.letters) {
+			letters := a.letters[done:min(done+maxLetters, len(a.letters))]
+			if err := r.deliver(ctx, node, Parcel{a.recipient, letters}); err != nil {
+				r.log.Debug("a node has not delivered a notification", "recipient", a.recipient, "node", node, "error", err)
+				break
+			}
+			res.by, done = node, done+len(letters)
+		}
+	}
+	res.accepted, res.failed, res.at = a.notices[:done], done < len(a.letters), now()
+	return res
+}

@@ -1,0 +1,208 @@
+package notify
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// A book keeps one ledger: it asks the nodes, writes down what has begun and ended, has it sent, and writes down what has arrived.
+// Only run touches its fields.
+type book struct {
+	r      *Reporter
+	keeper keeper
+
+	quiet    map[string]time.Time // see follow
+	found    map[string]Finding   // by ID, at the last look
+	nextLook time.Time
+	repeated map[string]time.Time // by recipient
+	busy     map[string]bool      // recipients with an attempt whose result is not in the ledger yet
+	results  []result
+	ended    chan result
+}
+
+const (
+	// A look at 100,000 keys takes long, so the pause after one is lookShare times as long, up to maxPause.
+	lookShare = 50
+	maxPause  = time.Minute
+
+	// stopTime is how long a daemon that stops waits for attempts under way, and then to record them.
+	stopTime = 2 * time.Second
+)
+
+func (b *book) run(ctx context.Context) {
+	b.repeated, b.busy, b.ended = map[string]time.Time{}, map[string]bool{}, make(chan result)
+	sending, abort := context.WithCancel(context.WithoutCancel(ctx))
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	defer abort()
+	tick := time.NewTicker(b.r.timing.Every)
+	defer tick.Stop()
+	for {
+		select {
+		case res := <-b.ended:
+			b.results = append(b.results, res)
+			b.record(ctx)
+		case <-tick.C:
+			for _, a := range b.round(ctx) {
+				attempts.Go(func() {
+					select {
+					case b.ended <- a.run(sending, b.r):
+					case <-sending.Done():
+					}
+				})
+			}
+		case <-ctx.Done():
+			b.stop(sending)
+			return
+		}
+	}
+}
+
+// stop records what has arrived, so that the next leader does not send it again.
+func (b *book) stop(ctx context.Context) {
+	over := time.After(stopTime)
+	for waits := true; waits && len(b.results) < len(b.busy); {
+		select {
+		case res := <-b.ended:
+			b.results = append(b.results, res)
+		case <-over:
+			waits = false
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, stopTime)
+	defer cancel()
+	b.record(ctx)
+}
+
+// round brings the ledger up to date, and returns the attempts that are due.
+func (b *book) round(ctx context.Context) []attempt {
+	b.record(ctx)
+	s := b.r.host.Standing()
+	d := b.keeper.duty(s)
+	if d == idle || len(b.r.Outlets())+len(s.Notifying)+len(b.keeper.read().Recipients) == 0 {
+		for _, res := range b.results { // what could not be recorded is sent again by the next leader
+			delete(b.busy, res.recipient)
+		}
+		b.quiet, b.found, b.results = nil, nil, nil
+		clear(b.repeated)
+		return nil
+	}
+	if !time.Now().Before(b.nextLook) {
+		b.look(ctx, s, d)
+	}
+	if s = b.r.host.Standing(); b.keeper.duty(s) == idle { // it has lost the lead meanwhile
+		return nil
+	}
+	return b.plan(s)
+}
+
+// change edits the ledger, and reports whether that was written.
+func (b *book) change(ctx context.Context, before cluster.Notices, edits func(*ledger)) bool {
+	l := edit(before)
+	edits(l)
+	lost := l.tidy(now(), b.r.timing)
+	changes := l.changes(before)
+	if len(changes) == 0 {
+		return true
+	}
+	if err := b.keeper.write(ctx, changes); err != nil {
+		b.r.log.Warn("notifications cannot be recorded", "error", err)
+		return false
+	}
+	if lost > 0 {
+		b.r.log.Warn("the ends of problems are given up, because a recipient has failed for too long", "count", lost)
+	}
+	return true
+}
+
+// record writes down the results of attempts, also after the node has lost the lead. Until then their recipients get nothing.
+func (b *book) record(ctx context.Context) {
+	if len(b.results) == 0 || !b.change(ctx, b.keeper.read(), func(l *ledger) {
+		for _, res := range b.results {
+			l.note(res, b.r.timing)
+		}
+	}) {
+		return
+	}
+	for _, res := range b.results {
+		delete(b.busy, res.recipient)
+	}
+	b.results = nil
+}
+
+// look observes the cluster and follows that in the ledger.
+func (b *book) look(ctx context.Context, s Standing, d duty) {
+	before, elsewhere := b.keeper.read(), b.keeper.elsewhere()
+	o := b.observe(ctx, s, d, edit(before).open())
+	o.admits = func(f Finding) bool {
+		own := f.Node == b.r.node || f.Witness == b.r.node
+		return len(elsewhere[f.ID].Told) == 0 && (d == reportAll || d == reportOwn && own)
+	}
+	b.found = map[string]Finding{}
+	for _, f := range slices.Backward(o.found) {
+		b.found[f.ID] = f
+	}
+	b.change(ctx, before, func(l *ledger) {
+		l.meet(o)
+		l.leave(elsewhere)
+		if s.Role == Outside {
+			for _, n := range l.open() {
+				n.Removed = b.r.node
+				l.end(n, o.now)
+			}
+		}
+		var left int
+		if b.quiet, left = l.follow(o, b.r.timing, b.quiet); left > 0 {
+			b.r.log.Warn("there are too many problems to report them all; the most urgent come first", "left out", left)
+		}
+		if d == finish && len(l.List) == 0 {
+			l.Recipients = nil
+		}
+	})
+}
+
+// observe asks this node and the others. Only the witness of a notice can say that it is over.
+func (b *book) observe(ctx context.Context, s Standing, d duty, open map[string]cluster.Notice) observation {
+	witnessed := map[string][]cluster.Notice{}
+	for _, n := range open {
+		node := n.Witness
+		if node == "" {
+			node = b.r.node
+		}
+		witnessed[node] = append(witnessed[node], cluster.Notice{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject})
+	}
+	questions := map[string]Question{}
+	for _, node := range s.Answering {
+		if look := d == reportAll || len(witnessed[node]) > 0; look || slices.Contains(s.Notifying, node) || b.sends(node) {
+			questions[node] = Question{Look: look, Open: witnessed[node]}
+		}
+	}
+	reports := b.r.ask(ctx, questions)
+	began := time.Now()
+	reports[b.r.node] = Report{b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node]), b.r.Outlets()}
+	b.nextLook = began.Add(min(lookShare*time.Since(began), maxPause))
+
+	o := observation{now: now(), outlets: map[string][]Outlet{}, over: map[string]bool{},
+		gone: func(node string) bool { return node != "" && s.Members != nil && !slices.Contains(s.Members, node) }}
+	for _, node := range append([]string{b.r.node}, s.Answering...) {
+		report, answered := reports[node]
+		if !answered {
+			continue
+		}
+		o.outlets[node], o.found = report.Outlets, append(o.found, report.Found...)
+		for _, n := range witnessed[node] {
+			o.over[n.ID] = slices.Contains(report.Over, n.ID)
+		}
+	}
+	slices.SortStableFunc(o.found, func(a, b Finding) int { return rank(b.Severity) - rank(a.Severity) })
+	return o
+}
+
+// sends reports whether the ledger has a recipient of a node.
+func (b *book) sends(node string) bool {
+	return slices.ContainsFunc(b.keeper.read().Recipients, func(r cluster.NoticeRecipient) bool { return slices.Contains(r.Nodes, node) })
+}

@@ -1,0 +1,148 @@
+// Package onnode connects the reporter of package notify to a node and its status page.
+package onnode
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// protocol is the first in which nodes send notifications and replicate their ledger.
+const protocol = 4
+
+// Attach gives a node its reporter, which looks through the same source as the pages. The caller runs it.
+func Attach(n *node.Node, source *situation.Source, log *slog.Logger) {
+	n.SetReporter(notify.NewReporter(n.Name(), &host{node: n, source: source}, n.NotifyTiming(), log))
+}
+
+// host implements notify.Host.
+type host struct {
+	node   *node.Node
+	source *situation.Source
+
+	first sync.Once
+	since time.Time // when the node was first seen to take part in its cluster
+}
+
+func (h *host) member() (*node.Member, error) {
+	m, err := h.node.Member()
+	if err == nil {
+		h.first.Do(func() { h.since = time.Now() })
+	}
+	return m, err
+}
+
+func (h *host) Standing() notify.Standing {
+	self := h.node.Name()
+	m, err := h.member()
+	if err != nil || m.StillMember() != nil {
+		name, member := h.node.StoredCluster()
+		switch {
+		case !member:
+			return notify.Standing{Cluster: name, Role: notify.Outside, Members: []string{self}}
+		case errors.Is(err, nodekey.ErrSealed):
+			return notify.Standing{Cluster: name, Role: notify.Alone}
+		}
+		return notify.Standing{Cluster: name} // it is being unsealed
+	}
+	state := m.State()
+	s := notify.Standing{Cluster: m.Identity.ClusterName(), Members: slices.Sorted(maps.Keys(state.Nodes))}
+	for _, name := range s.Members {
+		if name == self {
+			continue
+		}
+		if seen := m.Peers.Seen(name); seen.Answers {
+			s.Answering = append(s.Answering, name)
+			if seen.Health.Notifies {
+				s.Notifying = append(s.Notifying, name)
+			}
+		}
+	}
+	s.Role = role(state, m.Cluster.Status(), s.Answering)
+	return s
+}
+
+// role is that of a running member. While the leader may be an older node, the first upgraded one that answers stands in for it.
+func role(state *cluster.State, status cluster.Status, answering []string) notify.Role {
+	before := func(name string) bool { return name < status.Node && state.Nodes[name].Protocol >= protocol }
+	switch {
+	case state.Nodes[status.Node].Status != cluster.Connected:
+		return notify.Follower
+	case !status.Quorum:
+		return notify.Alone
+	case state.Protocol() >= protocol && status.Leader == status.Node:
+		return notify.Leader
+	case state.Protocol() < protocol && !slices.ContainsFunc(answering, before):
+		return notify.StandIn
+	}
+	return notify.Follower
+}
+
+func (h *host) Look(all bool, open []cluster.Notice) notify.Sight {
+	m, err := h.member()
+	switch {
+	case errors.Is(err, nodekey.ErrSealed):
+		return notify.Sight{Found: []notify.Finding{finding(situation.Sealed(h.node.Name()), h.node.Name(), "")}}
+	case err != nil:
+		return notify.Sight{}
+	case time.Since(h.since) < h.node.NotifyTiming().Settle: // it has not tried everything yet
+		open = nil
+	}
+	if all {
+		return see(h.source.Look(m), all, open)
+	}
+	return see(h.source.LookHere(m), all, open)
+}
+
+func (h *host) Describe(n cluster.Notice) notify.Wording {
+	console := ""
+	if m, err := h.member(); err == nil {
+		console = m.State().Nodes[h.node.Name()].WebURL
+	}
+	return describe(n, console)
+}
+
+func (h *host) Ask(ctx context.Context, name string, q notify.Question) (notify.Report, error) {
+	m, err := h.member()
+	if err != nil {
+		return notify.Report{}, err
+	}
+	return m.Peers.Problems(ctx, name, q)
+}
+
+func (h *host) Deliver(ctx context.Context, name string, p notify.Parcel) error {
+	m, err := h.member()
+	if err != nil {
+		return err
+	}
+	return m.Peers.Notify(ctx, name, p)
+}
+
+func (h *host) Shared() cluster.Notices {
+	m, err := h.member()
+	if err != nil {
+		return cluster.Notices{}
+	}
+	return m.State().Notices
+}
+
+func (h *host) Share(ctx context.Context, change *cluster.RecordNotices) error {
+	m, err := h.member()
+	if err == nil {
+		_, err = m.Cluster.Apply(ctx, change, cluster.Actor{Kind: cluster.ByNode, Name: m.Name()})
+	}
+	return err
+}
+
+func (h *host) Kept() (cluster.Notices, error) { return h.node.KeptNotices() }
+func (h *host) Keep(l cluster.Notices) error   { return h.node.KeepNotices(l) }

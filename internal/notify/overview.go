@@ -1,0 +1,161 @@
+package notify
+
+import (
+	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// An Overview is how notifications stand, for the console and the API.
+type Overview struct {
+	Recipients []RecipientView `json:"recipients"`
+	Notices    []NoticeView    `json:"notices"` // oldest first
+}
+
+// A RecipientView is a recipient on all nodes.
+type RecipientView struct {
+	Name      string    `json:"name"`
+	Outlets   []Outlet  `json:"nodes"`
+	Offline   []string  `json:"offline_nodes,omitempty"` // that had it when they last answered
+	Delivered time.Time `json:"delivered,omitzero"`      // when it last accepted a message
+	By        string    `json:"delivered_by,omitempty"`
+	Failures  int       `json:"failures"` // attempts in a row
+	Next      time.Time `json:"next_attempt,omitzero"`
+	Waiting   int       `json:"waiting"` // messages that it has not got yet
+}
+
+// A NoticeView is a problem that is open, or whose end has not reached all recipients.
+type NoticeView struct {
+	ID       string    `json:"id"`
+	Kind     string    `json:"kind"`
+	Severity string    `json:"severity"`
+	Text     string    `json:"text"`
+	Began    time.Time `json:"began"`
+	Ended    time.Time `json:"ended,omitzero"`
+	Held     bool      `json:"held"` // it has not lasted long enough to be reported
+	Told     []string  `json:"told,omitempty"`
+	Waiting  []string  `json:"waiting_for,omitempty"` // recipients that have not got it yet
+}
+
+// Fails reports whether the recipient cannot be reached: its last attempt has failed, or no node that has it answers.
+func (v RecipientView) Fails() bool {
+	return v.Failures > 0 || len(v.Outlets) == 0 || slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Failed.After(v.Delivered) })
+}
+
+// State says how far a notice has come.
+func (v NoticeView) State() string {
+	told, waiting := strings.Join(v.Told, ", "), strings.Join(v.Waiting, ", ")
+	switch {
+	case !v.Ended.IsZero():
+		return "Ended; not yet delivered to " + waiting
+	case v.Held:
+		return "Will be reported if it lasts"
+	case told != "" && waiting != "":
+		return "Delivered to " + told + "; not yet to " + waiting
+	case told != "":
+		return "Delivered to " + told
+	case waiting != "":
+		return "Not yet delivered to " + waiting
+	}
+	return "No recipient asks for this"
+}
+
+// Overview combines the ledgers with what the nodes say of their recipients.
+func (r *Reporter) Overview(ctx context.Context) Overview {
+	s := r.host.Standing()
+	questions := map[string]Question{}
+	for _, node := range s.Notifying {
+		questions[node] = Question{}
+	}
+	reports := r.ask(ctx, questions)
+	reports[r.node] = r.Answer(Question{})
+	views := map[string]*RecipientView{}
+	view := func(name string) *RecipientView {
+		if views[name] == nil {
+			views[name] = &RecipientView{Name: name, Outlets: []Outlet{}}
+		}
+		return views[name]
+	}
+	for _, node := range slices.Sorted(maps.Keys(reports)) {
+		for _, out := range reports[node].Outlets {
+			v := view(out.Name)
+			v.Outlets = append(v.Outlets, out)
+			v.delivered(out.Delivered, node)
+		}
+	}
+	o := Overview{Recipients: []RecipientView{}, Notices: []NoticeView{}}
+	for _, notices := range r.Ledgers() {
+		l, waiting := edit(notices), map[string][]string{}
+		for _, to := range l.Recipients {
+			offline := without(to.Nodes, func(node string) bool {
+				_, answered := reports[node]
+				return answered || slices.Contains(s.Answering, node) && !slices.Contains(s.Notifying, node)
+			})
+			if views[to.Name] == nil && len(offline) == 0 { // a reload has just removed it
+				continue
+			}
+			v := view(to.Name)
+			v.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Offline, offline))))
+			if v.delivered(to.Delivered, to.By); to.Failures > v.Failures {
+				v.Failures, v.Next = to.Failures, to.Next
+			}
+			for _, n := range l.due(to, false) {
+				waiting[n.Key()] = append(waiting[n.Key()], to.Name)
+				v.Waiting++
+			}
+		}
+		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
+			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended, !n.Raised, n.Told, waiting[n.Key()]})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(views)) {
+		o.Recipients = append(o.Recipients, *views[name])
+	}
+	slices.SortStableFunc(o.Notices, func(a, b NoticeView) int { return a.Began.Compare(b.Began) })
+	return o
+}
+
+func (v *RecipientView) delivered(at time.Time, by string) {
+	if at.After(v.Delivered) {
+		v.Delivered, v.By = at, by
+	}
+}
+
+// A TestResult says whether a recipient has accepted a test message.
+type TestResult struct {
+	Recipient string `json:"recipient"`
+	Node      string `json:"node,omitempty"` // that sent it
+	Delivered bool   `json:"delivered"`
+	Error     string `json:"error,omitempty"`
+}
+
+// Test sends a test message to each of the recipients: from this node if it has the recipient, otherwise from one that has.
+// There is no second try, which would hide the failure.
+func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by cluster.Actor, url string) []TestResult {
+	m := Message{ID: "test-" + strings.ToLower(rand.Text()[:12]), Kind: "test", Severity: "info", Cluster: r.host.Standing().Cluster, Began: now(), URL: url, Test: true,
+		Text: by.Name + " has asked for this test message.", Remedy: "There is nothing to do."}
+	results := make([]TestResult, len(recipients))
+	var tests sync.WaitGroup
+	for i, to := range recipients {
+		res := &results[i]
+		if res.Recipient = to.Name; len(to.Outlets) == 0 {
+			res.Error = "no node that has this recipient is online"
+			continue
+		}
+		res.Node = to.Outlets[max(0, slices.IndexFunc(to.Outlets, func(o Outlet) bool { return o.Node == r.node }))].Node
+		tests.Go(func() {
+			err := r.deliver(ctx, res.Node, Parcel{to.Name, []Letter{{Message: m}}})
+			if res.Delivered = err == nil; err != nil {
+				res.Error = err.Error()
+			}
+		})
+	}
+	tests.Wait()
+	return results
+}

@@ -1,0 +1,176 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// A Reporter is one node's part in notifications: it answers the leader, sends for it, and reports when that is its Role.
+type Reporter struct {
+	node   string
+	host   Host
+	timing Timing
+	log    *slog.Logger
+
+	mu         sync.Mutex
+	recipients []Recipient
+	outlets    []Outlet        // in the same order
+	own        cluster.Notices // the node's own ledger
+	unshared   bool            // the last change of the replicated ledger has failed
+}
+
+// NewReporter prepares the reporter of a node, without recipients.
+func NewReporter(node string, host Host, timing Timing, log *slog.Logger) *Reporter {
+	r := &Reporter{node: node, host: host, timing: timing, log: log}
+	var err error
+	if r.own, err = host.Kept(); err != nil {
+		log.Warn("this node's record of notifications cannot be read, so some may be sent again", "error", err)
+	}
+	return r
+}
+
+// SetRecipients replaces the recipients of this node.
+func (r *Reporter) SetRecipients(list []Recipient) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := r.outlets
+	r.recipients, r.outlets = list, nil
+	for _, to := range list {
+		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals, KeyLabels: to.KeyLabels, Repeat: to.Repeat}
+		if i := slices.IndexFunc(before, out.same); i >= 0 {
+			out.Delivered, out.Failed, out.Error = before[i].Delivered, before[i].Failed, before[i].Error
+		}
+		r.outlets = append(r.outlets, out)
+	}
+}
+
+func (o Outlet) same(p Outlet) bool {
+	return o.Name == p.Name && o.Kind == p.Kind && o.Where == p.Where
+}
+
+// Outlets returns the recipients of this node.
+func (r *Reporter) Outlets() []Outlet {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.outlets)
+}
+
+// Ledgers returns the replicated ledger and the node's own.
+func (r *Reporter) Ledgers() []cluster.Notices {
+	return []cluster.Notices{r.host.Shared(), r.ownLedger()}
+}
+
+func (r *Reporter) ownLedger() cluster.Notices {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.own
+}
+
+// Run reports until ctx ends.
+func (r *Reporter) Run(ctx context.Context) {
+	var books sync.WaitGroup
+	books.Go(func() { (&book{r: r, keeper: sharedKeeper{r}}).run(ctx) })
+	books.Go(func() { (&book{r: r, keeper: ownKeeper{r}}).run(ctx) })
+	books.Wait()
+}
+
+// maxReported bounds the findings in a Report, so that it fits into an answer of a node.
+const maxReported = 200
+
+// Answer tells another node of this one's recipients and problems.
+func (r *Reporter) Answer(q Question) Report {
+	report := Report{Outlets: r.Outlets()}
+	if q.Look {
+		report.Sight = r.host.Look(false, q.Open)
+		report.Found = report.Found[:min(len(report.Found), maxReported)]
+	}
+	return report
+}
+
+const (
+	askTime  = 5 * time.Second // for the report of a node
+	sendTime = time.Minute     // for one parcel
+)
+
+// ask asks nodes at the same time, and returns the reports of those that have answered.
+func (r *Reporter) ask(ctx context.Context, questions map[string]Question) map[string]Report {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	reports := map[string]Report{}
+	for node, q := range questions {
+		asked.Go(func() {
+			report, err := r.host.Ask(ctx, node, q)
+			if err != nil {
+				r.log.Debug("a node does not report its problems", "node", node, "error", err)
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			reports[node] = report
+		})
+	}
+	asked.Wait()
+	return reports
+}
+
+// Send hands a parcel to a recipient of this node.
+func (r *Reporter) Send(ctx context.Context, p Parcel) error {
+	r.mu.Lock()
+	recipients, outlets := r.recipients, slices.Clone(r.outlets)
+	r.mu.Unlock()
+	i := slices.IndexFunc(recipients, func(to Recipient) bool { return to.Name == p.Recipient })
+	if i < 0 {
+		return fmt.Errorf("node %s has no recipient %q", r.node, p.Recipient)
+	}
+	var messages []Message
+	for _, l := range p.Letters {
+		m := l.Message
+		if m.Sender = r.node; recipients[i].KeyLabels && l.Labeled.Text != "" {
+			m.Text, m.Remedy = l.Labeled.Text, l.Labeled.Remedy
+		}
+		messages = append(messages, m)
+	}
+	ctx, cancel := context.WithTimeout(ctx, sendTime)
+	defer cancel()
+	err := recipients[i].Send(ctx, messages)
+	r.sent(outlets[i], err)
+	return err
+}
+
+// sent keeps the result of an attempt, unless a reload has replaced the recipient meanwhile.
+func (r *Reporter) sent(to Outlet, err error) {
+	if err != nil {
+		r.log.Warn("a notification was not delivered", "recipient", to.Name, "error", err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	i := slices.IndexFunc(r.outlets, to.same)
+	switch {
+	case i < 0:
+	case err != nil:
+		r.outlets[i].Failed, r.outlets[i].Error = now(), err.Error()
+	default:
+		r.outlets[i].Delivered, r.outlets[i].Failed, r.outlets[i].Error = now(), time.Time{}, ""
+	}
+}
+
+// deliver has a node send a parcel.
+func (r *Reporter) deliver(ctx context.Context, node string, p Parcel) error {
+	if node == r.node {
+		return r.Send(ctx, p)
+	}
+	ctx, cancel := context.WithTimeout(ctx, sendTime+askTime)
+	defer cancel()
+	return r.host.Deliver(ctx, node, p)
+}
+
+// now is the time as a ledger has it after it was stored.
+func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }

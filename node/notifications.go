@@ -1,0 +1,139 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/store"
+)
+
+// What package internal/notify needs of a node: the other nodes, the store and the audit log.
+
+const (
+	problemsPath = "/node/v1/problems"
+	notifyPath   = "/node/v1/notify"
+)
+
+// SetReporter gives the node its part in notifications. It is called once, before the console serves.
+func (n *Node) SetReporter(r *notify.Reporter) { n.reporter.Store(r) }
+
+// Reporter is the node's part in notifications; nil before SetReporter.
+func (n *Node) Reporter() *notify.Reporter { return n.reporter.Load() }
+
+// NotifyTiming is how long notifications wait.
+func (n *Node) NotifyTiming() notify.Timing {
+	if n.cfg.Notify == (notify.Timing{}) {
+		return notify.Default
+	}
+	return n.cfg.Notify
+}
+
+// StoredCluster is the name of the node's cluster, also while the node is sealed. member is false if it is new or was removed.
+func (n *Node) StoredCluster() (name string, member bool) {
+	rec, err := store.Get[identityRecord](n.store, store.Identity, store.Single)
+	return rec.ClusterName, err == nil && rec.Complete && !rec.Leaving && rec.Removed.IsZero()
+}
+
+// KeptNotices returns what KeepNotices has stored.
+func (n *Node) KeptNotices() (cluster.Notices, error) {
+	l, err := store.Get[cluster.Notices](n.store, store.Notices, store.Single)
+	if errors.Is(err, store.ErrAbsent) {
+		err = nil
+	}
+	return l, err
+}
+
+// KeepNotices stores the node's own ledger of notifications.
+func (n *Node) KeepNotices(l cluster.Notices) error {
+	return n.store.Put(store.Notices, store.Single, l)
+}
+
+// Problems asks another node for its recipients and problems.
+func (p *Peers) Problems(ctx context.Context, node string, q notify.Question) (r notify.Report, err error) {
+	err = p.Post(ctx, node, problemsPath, q, &r)
+	return r, err
+}
+
+func (p *Peers) serveProblems(w http.ResponseWriter, r *http.Request) {
+	var q notify.Question
+	if reporter := p.reporterFor(w, r, &q); reporter != nil {
+		acts.Respond(w, http.StatusOK, reporter.Answer(q))
+	}
+}
+
+type notifyAnswer struct {
+	Delivered bool   `json:"delivered"`
+	Error     string `json:"error,omitempty"`
+}
+
+// Notify has another node send messages to one of its recipients.
+func (p *Peers) Notify(ctx context.Context, node string, parcel notify.Parcel) error {
+	var a notifyAnswer
+	if err := p.Post(ctx, node, notifyPath, parcel, &a); err != nil || a.Delivered {
+		return err
+	}
+	return errors.New(a.Error)
+}
+
+func (p *Peers) serveNotify(w http.ResponseWriter, r *http.Request) {
+	var parcel notify.Parcel
+	if reporter := p.reporterFor(w, r, &parcel); reporter != nil {
+		a := notifyAnswer{Delivered: true}
+		if err := reporter.Send(r.Context(), parcel); err != nil {
+			a = notifyAnswer{Error: err.Error()}
+		}
+		acts.Respond(w, http.StatusOK, a)
+	}
+}
+
+// reporterFor reads a question. It returns nil if it has answered with an error.
+func (p *Peers) reporterFor(w http.ResponseWriter, r *http.Request, question any) *notify.Reporter {
+	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxAnswer)).Decode(question) != nil {
+		http.Error(w, "the request cannot be read", http.StatusBadRequest)
+		return nil
+	}
+	reporter := p.m.node.Reporter()
+	if reporter == nil {
+		http.Error(w, "this node is starting", http.StatusServiceUnavailable)
+	}
+	return reporter
+}
+
+// TestNotifications sends a test message to a recipient or, without a name, to all. It works without a majority, too.
+func (m *Member) TestNotifications(ctx context.Context, actor cluster.Actor, name string) (results []notify.TestResult, err error) {
+	reporter := m.node.Reporter()
+	recipients, object := reporter.Overview(ctx).Recipients, "notifications"
+	if len(recipients) == 0 {
+		return nil, acts.Refuse(`there are no recipients: add a [[notify]] section to the configuration file of each node, and run "keyferry reload" there`)
+	}
+	if name != "" {
+		recipients, object = slices.DeleteFunc(recipients, func(r notify.RecipientView) bool { return r.Name != name }), "recipient/"+name
+	}
+	if len(recipients) == 0 {
+		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: `there is no recipient "` + acts.Line(name) + `": "keyferry notifications" lists them`})
+	}
+	err = m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "notification.test", Object: object}, func() error {
+		results = reporter.Test(ctx, recipients, actor, m.node.cfg.WebURL+"/notifications")
+		var failed []string
+		for _, r := range results {
+			if !r.Delivered {
+				failed = append(failed, r.Recipient)
+			}
+		}
+		if len(failed) > 0 { // the causes name addresses, which are not replicated
+			return errors.New("not delivered to " + strings.Join(failed, ", "))
+		}
+		return nil
+	})
+	if results != nil {
+		return results, nil
+	}
+	return nil, err
+}

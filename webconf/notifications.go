@@ -1,0 +1,64 @@
+package webconf
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+const testNotificationsPath = paths.Notifications + "/test"
+
+func notificationRoutes() []route {
+	return []route{
+		{get, paths.Notifications, cluster.MayView, notificationsPage, none},
+		{post, testNotificationsPath, cluster.MayManageNodes, testNotifications, small},
+	}
+}
+
+func apiNotificationRoutes() []route {
+	return []route{
+		{get, v1 + paths.Notifications, cluster.MayView, answer(apiNotifications), none},
+		{post, v1 + testNotificationsPath, cluster.MayManageNodes, answerTo(apiTestNotifications), small},
+	}
+}
+
+func apiNotifications(c *call) (notify.Overview, error) {
+	return c.srv.node.Reporter().Overview(c.Request().Context()), nil
+}
+
+// A recipientName names a recipient of notifications. Empty means all of them.
+type recipientName struct {
+	Recipient string `json:"recipient"`
+}
+
+func apiTestNotifications(c *call, q recipientName) ([]notify.TestResult, error) {
+	c.patience(uploadTime)
+	return c.m.TestNotifications(c.Request().Context(), c.actor, q.Recipient)
+}
+
+type notificationsView struct {
+	notify.Overview
+	More  int // notices that are not listed
+	Tests []notify.TestResult
+}
+
+// mostNotices is how many the page lists: the newest.
+const mostNotices = 100
+
+func notificationsPageOf(o notify.Overview, tests []notify.TestResult) page {
+	more := max(0, len(o.Notices)-mostNotices)
+	o.Notices = o.Notices[more:]
+	return page{Name: "notifications", Title: "Notifications", Nav: paths.Notifications, Data: notificationsView{o, more, tests}}
+}
+
+func notificationsPage(c *call) error {
+	return c.show(notificationsPageOf(c.srv.node.Reporter().Overview(c.Request().Context()), nil))
+}
+
+func testNotifications(c *call) error {
+	tests, err := apiTestNotifications(c, recipientName{c.readForm("test").text("recipient")})
+	if err != nil {
+		return err
+	}
+	return c.show(notificationsPageOf(c.srv.node.Reporter().Overview(c.Request().Context()), tests))
+}
