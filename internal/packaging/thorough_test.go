@@ -139,7 +139,13 @@ func runDemo(t *testing.T, program string) demoNode {
 		t.Fatalf("the demo is not ready:\n%s", read(t, log.Name()))
 	}
 	first := ready.Nodes[0]
-	contains(t, run(t, "/", program, "status", "--socket", first.Socket), "1, of which 1 on every node")
+	var status string
+	if !await.Within(2*time.Minute, func() bool {
+		status = run(t, "/", program, "status", "--socket", first.Socket)
+		return strings.Contains(status, "1, of which 1 on every node")
+	}) {
+		t.Errorf("the example key is not on every node:\n%s", status)
+	}
 	page := run(t, "/", "curl", "--silent", "--show-error", "--fail", "--noproxy", "*", "--cacert", ready.CAFile, first.WebConf+"/login")
 	contains(t, strings.ToLower(page), "password")
 	return first.demoNode
