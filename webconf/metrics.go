@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -118,11 +119,7 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 func (s *Server) measure(put measured) {
 	put(gaugeInfo, 1, s.node.Name(), s.node.Version())
 	put(gaugeUptime, s.node.Uptime().Seconds())
-	if status := s.certificate.Status(); status.Certificate != nil {
-		put(gaugeConsoleCertificate, float64(status.Certificate.Expires.Unix()))
-	} else if status.File != "" {
-		put(gaugeConsoleCertificate, 0)
-	}
+	measureConsole(s.certificate.Status(), put)
 	m, err := s.node.Member()
 	put(gaugeSealed, truth(errors.Is(err, nodekey.ErrSealed)))
 	member := err == nil && m.StillMember() == nil
@@ -213,6 +210,14 @@ func measureKeys(t coverage.SlotTally, put measured) {
 	}
 	for state, age := range t.Oldest {
 		put(gaugeGap, age.Seconds(), t.Slot, string(state))
+	}
+}
+
+func measureConsole(status webcert.Status, put measured) {
+	if status.Certificate != nil {
+		put(gaugeConsoleCertificate, float64(status.Certificate.Expires.Unix()))
+	} else if status.File != "" {
+		put(gaugeConsoleCertificate, 0)
 	}
 }
 
