@@ -283,6 +283,7 @@ func apiRoutes() []route {
 func apiClusterRoutes() []route {
 	return []route{
 		{get, v1 + "/status", public, answer(apiStatus), none},
+		{get, v1 + "/log", public, answer(apiLog), none},
 		{post, v1 + "/reload", public, answer(apiReload), small},
 		{post, v1 + "/cluster/init", public, answerTo(apiInit), small},
 		{post, v1 + "/cluster/leave", public, answer(apiLeave), small},

@@ -29,6 +29,8 @@ type Config struct {
 	Certificate *webcert.Store // of the console, from files; nil: it has only the node's own
 
 	Reloader Reloader // nil: there is no configuration file
+
+	RecentLog fmt.Stringer // the last lines of Log, for support bundles; may be nil
 }
 
 // Server serves the console and the API of one node. The caller makes the listeners.
@@ -36,6 +38,7 @@ type Server struct {
 	node     *node.Node
 	log      *slog.Logger
 	reloader Reloader
+	recent   fmt.Stringer
 	views    *views
 	static   *static
 	sessions *sessionStore
@@ -72,7 +75,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("templates: %w", err)
 	}
 	s := &Server{
-		node: cfg.Node, log: cfg.Log.With("part", "webconf"), reloader: cfg.Reloader, views: v, static: files,
+		node: cfg.Node, log: cfg.Log.With("part", "webconf"), reloader: cfg.Reloader, recent: cfg.RecentLog, views: v, static: files,
 		sessions: newSessionStore(cfg.Node.Name()), starts: newSessionStore("start-" + cfg.Node.Name()), tries: newThrottle(), begun: newBegun(),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())

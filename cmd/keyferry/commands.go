@@ -91,6 +91,7 @@ per line.`,
 		a.auditCommand(),
 		a.backupCommand(),
 		a.cardCommand(),
+		a.supportCommand(),
 		a.demoCommand(),
 	)
 	root.AddCommand(a.checkWorkerCommand(), workerCommand())

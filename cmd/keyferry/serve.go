@@ -18,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/support"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -79,7 +80,8 @@ func serve(ctx context.Context, path string, logTo io.Writer, tests ...func(*nod
 	}
 	d := &daemon{path: path, cfg: cfg}
 	d.level.Set(level)
-	d.log = newLog(&d.level, logTo)
+	recent := new(support.Log)
+	d.log = newLog(&d.level, io.MultiWriter(recent, logTo))
 	d.systemd = findSystemd(d.log)
 	if err := harden(); err != nil {
 		return err
@@ -99,7 +101,7 @@ func serve(ctx context.Context, path string, logTo io.Writer, tests ...func(*nod
 	}
 	defer d.node.Close()
 	d.webCert = webcert.NewStore(d.node.Name(), d.node.WebURL(), d.log)
-	if d.web, err = webconf.New(webconf.Config{Node: d.node, Log: d.log, Reloader: d, Certificate: d.webCert}); err != nil {
+	if d.web, err = webconf.New(webconf.Config{Node: d.node, Log: d.log, Reloader: d, RecentLog: recent, Certificate: d.webCert}); err != nil {
 		return err
 	}
 	d.configure()
