@@ -100,6 +100,7 @@ func (n *companyNode) firstStart() {
 	n.contains(v.get("/setup"), want)
 	v.post(http.StatusSeeOther, "/setup", "code", founded.Code, "name", "alice", "password", alicePassword, "again", alicePassword)
 	n.contains(v.get("/identity"), want, "*.pki.example", "CN=root")
+	n.contains(n.must("", "status"), "until "+n.leaf("first").NotAfter.Format(time.DateOnly))
 	n.equal(n.problems(), "")
 }
 

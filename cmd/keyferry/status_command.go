@@ -107,7 +107,7 @@ func (a *app) statusCommand() *cobra.Command {
 			}
 			row("Stored codes", "encrypted with "+s.Sealing.Where)
 			if c := s.Console.Certificate; s.Console.Serves(time.Now()) {
-				row("Console certificate", fmt.Sprintf("for %s, expires %s, fingerprint %s", strings.Join(c.Names, ", "), ago(c.Expires), c.Fingerprint))
+				row("Console certificate", fmt.Sprintf("for %s, until %s, fingerprint %s", strings.Join(c.Names, ", "), c.Expires.UTC().Format("2006-01-02 15:04 UTC"), c.Fingerprint))
 			}
 			if e := s.Console.Refused; e != nil && !s.Member { // a member lists it as a problem
 				row("Console certificate", e.Error())
