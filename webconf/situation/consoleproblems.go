@@ -8,10 +8,15 @@ import (
 
 var (
 	consoleRefused  = define(Kind{Code: "console_certificate_unusable", Says: "The certificate files of the console of {node} cannot be used.", Local: true})
-	consoleExpires  = define(Kind{Code: "console_certificate_expires", Says: "The certificate of the console of {node} expires soon or has expired.", Local: true})
-	consoleUnnamed  = define(Kind{Code: "console_certificate_lacks_name", Says: "The certificate of the console of {node} is not valid for the host in its URL.", Local: true})
-	consoleNoIssuer = define(Kind{Code: "console_certificate_lacks_issuer", Says: "The certificate file of the console of {node} lacks the issuer's certificate.", Local: true})
+	consoleExpires  = define(Kind{Code: "console_certificate_expires", Says: "The certificate of the console of {node} expires soon or has expired.", Local: true, visible: consoleRead})
+	consoleUnnamed  = define(Kind{Code: "console_certificate_lacks_name", Says: "The certificate of the console of {node} is not valid for the host in its URL.", Local: true, visible: consoleRead})
+	consoleNoIssuer = define(Kind{Code: "console_certificate_lacks_issuer", Says: "The certificate file of the console of {node} lacks the issuer's certificate.", Local: true, visible: consoleRead})
 )
+
+// consoleRead keeps a restart with unusable files from ending the problems of the certificate that was in use before.
+func consoleRead(v *Situation, _ Identity) bool {
+	return v.Console.File == "" || v.Console.Serves(v.Now)
+}
 
 // consoleProblems are those of the certificate that this node's console has from files.
 func (v *Situation) consoleProblems() (list []Problem) {

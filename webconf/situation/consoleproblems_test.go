@@ -41,4 +41,10 @@ func TestConsoleProblems(t *testing.T) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}
+	restarted := &Situation{Now: now, Node: "node1", Console: webcert.Status{File: "/a", Refused: wrong}}
+	if id := consoleExpires.of("node1", ""); restarted.Sees(id) {
+		t.Error("a restart with an expired certificate ends the problem")
+	} else if restarted.Console.Certificate = alone; !restarted.Sees(id) {
+		t.Error("a renewal does not end the problem")
+	}
 }
