@@ -138,7 +138,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 			return err
 		}
 	}
-	n.noteName()
+	n.noteName(rec)
 	m.ready.Store(true)
 	m.run()
 	n.mu.Lock()

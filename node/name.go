@@ -21,8 +21,12 @@ func checkName(s *store.Store, cfg Config) error {
 }
 
 // noteName records the node's name and addresses, which then no longer follow the host name. A node starts on a full disk, too.
-func (n *Node) noteName() {
-	if err := membernote.Write(n.cfg.Dir, membernote.Note{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL}); err != nil {
+func (n *Node) noteName(rec identityRecord) {
+	note := membernote.Note{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL, Module: rec.Module, Token: rec.Serial}
+	if m, err := n.module(rec.Module); err == nil {
+		note.Library = m.Path()
+	}
+	if err := membernote.Write(n.cfg.Dir, note); err != nil {
 		n.log.Warn("the name and addresses of this node cannot be recorded in its data directory", "error", err)
 	}
 }

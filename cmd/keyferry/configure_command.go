@@ -101,6 +101,9 @@ func (a *app) configure(c *cobra.Command, path string, choice configure.Choice) 
 		for _, command := range r.Next {
 			row("  " + command)
 		}
+		if !r.Member {
+			row(`Then run "keyferry init" on the first node and "keyferry join" on all others, or "keyferry first-code" to use a browser.`)
+		}
 	})
 }
 

@@ -72,7 +72,7 @@ var house = map[string][]string{
 	"internal/configure":       {"internal/config", "internal/membernote", "internal/service", "node/libraries", "node/store"},
 	"internal/membernote":      {"node/store"},
 	"internal/service":         {"internal/config"},
-	"internal/preflight":       {"hsm", "identity", "internal/config", "internal/membernote", "internal/service", "node/apps", "node/backups", "node/codefiles", "node/libraries", "syncpkg"},
+	"internal/preflight":       {"hsm", "identity", "internal/config", "internal/membernote", "internal/service", "internal/webcert", "node/apps", "node/backups", "node/codefiles", "node/libraries", "syncpkg"},
 	"internal/notify/onnode":   {"cluster", "internal/notify", "node", "node/acts", "node/nodekey", "webconf/paths", "webconf/situation", "webconf/words"},
 	"internal/access":          {},
 	"internal/notify/send":     {"identity", "internal/notify", "internal/outward"},

@@ -11,7 +11,7 @@ import (
 type Backup struct {
 	Name         string `toml:"name" comment:"name that pages show"`
 	Directory    string `toml:"directory,omitempty" comment:"existing directory, best on another machine; Keyferry removes old backups of this node there"`
-	OtherMachine bool   `toml:"other_machine,omitempty" comment:"it is on another machine, although it is a directory that is not on NFS, SMB or CephFS, or a server with a loopback address"`
+	OtherMachine bool   `toml:"other_machine,omitempty" comment:"count it as on another machine, although it is a local file system or a loopback address"`
 
 	S3              string `toml:"s3,omitempty" comment:"instead of directory: an S3-compatible store, as https://host/bucket/prefix"`
 	Region          string `toml:"region,omitempty" comment:"region of the S3 store; default: us-east-1"`

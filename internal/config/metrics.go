@@ -11,7 +11,7 @@ import (
 // Metrics is where a Prometheus may ask. The answers name nodes and slots, so they leave this machine only by TLS
 // and for somebody with the token.
 type Metrics struct {
-	Listen    string `toml:"listen" comment:"host:port; other addresses than 127.0.0.1 use TLS and need a token"`
+	Listen    string `toml:"listen" comment:"host:port to listen on for Prometheus; other addresses than 127.0.0.1 use TLS and need token_file"`
 	TokenFile string `toml:"token_file,omitempty" comment:"file with the bearer token, of at least 20 characters"`
 }
 

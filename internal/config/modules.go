@@ -34,7 +34,7 @@ func ModuleName(path string) string {
 // Library is a library of which people may register modules in the console, besides those in the usual places.
 type Library struct {
 	Name     string            `toml:"name" comment:"name that the console shows"`
-	Path     string            `toml:"path" comment:"PKCS#11 library; only root may be able to write there"`
+	Path     string            `toml:"path" comment:"absolute path of the PKCS#11 library, which only root may change"`
 	Env      map[string]string `toml:"env,omitempty" comment:"environment variables for the library"`
 	InitArgs string            `toml:"init_args,omitempty" comment:"text for C_Initialize, which NSS needs"`
 	Ask      []string          `toml:"ask,omitempty" comment:"environment variables that people enter when they register a module, such as credentials"`

@@ -168,3 +168,31 @@ func TestSettingsReference(t *testing.T) {
 		t.Errorf("%s is out of date: run make docs (%v)", path, err)
 	}
 }
+
+const packagedFile = "../../packaging/keyferry.toml"
+
+func packagedText(t *testing.T) string {
+	t.Helper()
+	b, err := os.ReadFile(packagedFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// TestPackagedFile: the file sets nothing, has an example of each section, and its examples are valid.
+func TestPackagedFile(t *testing.T) {
+	text := packagedText(t)
+	if line := regexp.MustCompile(`(?m)^[^#\n].*`).FindString(text); line != "" {
+		t.Errorf("this is not a comment: %s", line)
+	}
+	text = regexp.MustCompile(`(?m)^#(\S)`).ReplaceAllString(text, "$1")
+	if _, err := Read(fileWith(t, text)); err != nil {
+		t.Error(err)
+	}
+	for _, s := range settingsOf(t, reflect.TypeFor[File](), "", false) {
+		if s.inside != nil && !strings.Contains(text, "\n"+s.kind+"\n") {
+			t.Errorf("%s has no example of %s", packagedFile, s.kind)
+		}
+	}
+}

@@ -12,15 +12,15 @@ import (
 type Kubernetes struct {
 	Name      string `toml:"name" comment:"name that applications use"`
 	Server    string `toml:"server" comment:"https URL of the API"`
-	CAFile    string `toml:"ca_file,omitempty" comment:"certificates of its issuers; default: those of the system"`
-	TokenFile string `toml:"token_file" comment:"bearer token"`
+	CAFile    string `toml:"ca_file,omitempty" comment:"file with the issuer of the server's certificate; default: the issuers that the system trusts"`
+	TokenFile string `toml:"token_file" comment:"file with a bearer token for the API"`
 }
 
 // Webhook is an address that is told when an application is to be restarted.
 type Webhook struct {
 	Name   string `toml:"name" comment:"name that applications use"`
-	URL    string `toml:"url" comment:"https"`
-	CAFile string `toml:"ca_file,omitempty" comment:"certificates of its issuers; default: those of the system"`
+	URL    string `toml:"url" comment:"https URL that is called"`
+	CAFile string `toml:"ca_file,omitempty" comment:"file with the issuer of the server's certificate; default: the issuers that the system trusts"`
 }
 
 // checkOutward checks what the daemon calls to have applications restarted.

@@ -30,6 +30,7 @@ type Choice struct {
 type Result struct {
 	File        string   `json:"file"`
 	Changed     bool     `json:"changed"`
+	Member      bool     `json:"member"` // now or earlier
 	Name        string   `json:"name"`
 	PeerAddress string   `json:"peer_address"`
 	WebConf     string   `json:"webconf"`
@@ -43,6 +44,7 @@ type change struct {
 	*config.Draft
 	path    string
 	used    bool // the node is or was a member, so its tokens have keys
+	member  membernote.Note
 	softHSM *softHSM
 	notes   []string
 }
@@ -53,11 +55,10 @@ func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	_, err = os.Stat(filepath.Join(draft.DataDir(), "owner.pem"))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	c := &change{Draft: draft, path: path, notes: []string{}}
+	if err := c.readMembership(); err != nil {
 		return Result{}, fmt.Errorf("cannot tell whether this node is a member of a cluster: %w", err)
 	}
-	c := &change{Draft: draft, path: path, used: err == nil, notes: []string{}}
 	if err := cmp.Or(c.chooseModule(choice.Module, choice.Add), c.chooseName(choice.Name), c.chooseHost(choice.Host)); err != nil {
 		return Result{}, err
 	}
@@ -73,7 +74,25 @@ func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
 		return Result{}, err
 	}
 	return Result{File: path, Changed: c.Changed(), Name: file.Name, PeerAddress: file.Peer.Address, WebConf: file.WebConf.URL,
-		Modules: offers(file, nil), Notes: c.notes, Next: c.next(account)}, nil
+		Modules: offers(file, nil), Notes: c.notes, Member: c.used, Next: c.next(account)}, nil
+}
+
+func (c *change) readMembership() error {
+	if _, err := os.Stat(filepath.Join(c.DataDir(), "owner.pem")); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	c.used = true
+	var err error
+	if c.member, err = membernote.Read(c.DataDir()); err != nil || c.member.Name != "" {
+		return err
+	}
+	// Older versions wrote no note, and required the name in the file. A node that has left has no log.
+	if _, err := os.Stat(filepath.Join(c.DataDir(), "cluster")); err == nil {
+		c.member.Name = c.File.Name
+	}
+	return nil
 }
 
 func (c *change) note(format string, args ...any) {
@@ -92,7 +111,14 @@ func (c *change) chooseModule(wanted string, add bool) error {
 		return fmt.Errorf("module %s cannot be used: %s", o.Name, o.Problem)
 	}
 	switch old := c.File.Modules; {
-	case add || len(old) == 0:
+	case len(old) == 0 && c.member.Library != "": // the file was lost, as after a purge
+		if !sameFile(o.Path, c.member.Library) {
+			return fmt.Errorf("this node has its identity in module %s, so choose that first: keyferry configure --module %s", c.member.Module, c.member.Library)
+		}
+		o.Name = c.member.Module
+	case len(old) == 0 && c.used:
+		c.note("%s has data from earlier. If the node had another module, or another name for this one, correct the file.", c.DataDir())
+	case len(old) == 0 || add:
 	case c.used:
 		return fmt.Errorf("this node has joined or created a cluster with module %s, and would lose access to its tokens. To use %s as well, add --add. To remove a module, edit %s", old[0].Name, o.Name, c.path)
 	case len(old) > 1:
@@ -118,15 +144,8 @@ func (c *change) chooseName(name string) error {
 	if name == "" {
 		return nil
 	}
-	was, err := membernote.Read(c.DataDir())
-	if err != nil {
-		return err
-	}
-	if _, err := os.Stat(filepath.Join(c.DataDir(), "cluster")); err == nil && c.used && was.Name == "" {
-		was.Name = c.File.Name // an older version wrote no note, and required the name in the file
-	}
-	if was.Name != "" && was.Name != name {
-		return fmt.Errorf("this node is a member of a cluster as %s, and a member cannot be renamed", was.Name)
+	if c.member.Name != "" && c.member.Name != name {
+		return fmt.Errorf("this node is a member of a cluster as %s, and a member cannot be renamed", c.member.Name)
 	}
 	return c.SetName(name)
 }
@@ -172,12 +191,8 @@ func (c *change) next(account service.Account) []string {
 	case int(account.UID) != os.Getuid():
 		start = "runuser -u " + account.User + " -- " + serve
 	}
-	steps := []string{serve + " --check", start, "keyferry first-code"}
-	switch {
-	case c.used && !c.Changed():
-		return steps[:1]
-	case c.used:
-		return steps[:2]
+	if c.used && !c.Changed() {
+		return []string{serve + " --check"}
 	}
-	return steps
+	return []string{serve + " --check", start}
 }

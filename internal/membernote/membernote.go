@@ -1,5 +1,5 @@
-// Package membernote keeps a note in the data directory that says under which name and addresses a node is a member. Unlike the
-// node's database, it can be read while the daemon runs.
+// Package membernote keeps a note in the data directory that says under which name and addresses a node is a member, and where
+// its identity is. Unlike the node's database, it can be read while the daemon runs.
 package membernote
 
 import (
@@ -13,11 +13,16 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A Note is how the cluster knows a node.
+// A Note is what a member had when it last started.
 type Note struct {
 	Name        string `json:"name"`
 	PeerAddress string `json:"peer_address"`
 	WebURL      string `json:"webconf_url"`
+
+	// The token with the node's identity.
+	Module  string `json:"module"`
+	Library string `json:"library"`
+	Token   string `json:"token"` // its address in the module
 }
 
 func pathIn(dataDir string) string { return filepath.Join(dataDir, "member.json") }

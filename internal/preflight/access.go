@@ -133,17 +133,17 @@ func (c *checker) denied(path string, mode uint32) error {
 	case gid != 0 && uint32(info.Mode().Perm()>>3)&mode == mode:
 		return failure(text, fmt.Sprintf("adduser %s %s, then restart the daemon if it runs", user, service.GroupName(gid)))
 	case mode == unix.X_OK:
-		return failure(text, fmt.Sprintf("setfacl -m u:%s:x %s", user, quoted(at)))
+		return failure(text, fmt.Sprintf("setfacl -m u:%s:x %s (from the package acl), or use another place", user, quoted(at)))
 	case info.Mode()&fs.ModeDevice != 0:
 		return failure(text, fmt.Sprintf("give the device a group with a udev rule, and add %s to that group", user))
 	case at == c.Path || mode == read && info.Mode()&0o111 != 0: // the daemon must not be able to change these
 		return failure(text, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), quoted(at)))
-	case info.IsDir():
-		return failure(text, fmt.Sprintf("chown -R %s: %s && chmod u+rwx %[2]s", user, quoted(at)))
+	case info.IsDir(): // which may be /run or /var/backups
+		return failure(text, fmt.Sprintf("use a directory that is for Keyferry only; if this one is: chown %s %s && chmod u+rwx %[2]s", user, quoted(at)))
 	case mode == read:
-		return failure(text, fmt.Sprintf("chown %s: %s && chmod u+r %[2]s", user, quoted(at)))
+		return failure(text, fmt.Sprintf("chown %s %s && chmod u+r %[2]s", user, quoted(at)))
 	}
-	return failure(text, fmt.Sprintf("chown %s: %s && chmod u+rw %[2]s", user, quoted(at)))
+	return failure(text, fmt.Sprintf("chown %s %s && chmod u+rw %[2]s", user, quoted(at)))
 }
 
 // obstacle returns the last thing on the way to path that can be seen. It follows links, as those of certbot lead into a closed directory.
@@ -166,26 +166,33 @@ func obstacle(path string) (string, fs.FileInfo) {
 	return path, nil
 }
 
-// ownTree returns the first thing in a directory that the daemon cannot change, such as a file that root has left there.
-func (c *checker) ownTree(dir string) error {
-	return filepath.WalkDir(dir+"/", func(path string, d fs.DirEntry, err error) error {
+// firstClosed returns the first thing in a tree that the daemon cannot change, such as a file that root has left there, or "".
+func firstClosed(root string) (closed string) {
+	if real, err := filepath.EvalSymlinks(root); err == nil {
+		root = real
+	}
+	filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		mode := uint32(change)
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // a running daemon has removed it
 			return nil
-		case err != nil:
-			return err
-		case d.Name() == "lost+found":
+		case err == nil && d.IsDir() && d.Name() == "lost+found":
 			return fs.SkipDir
-		case d.IsDir():
+		case err == nil && d.IsDir():
 			mode = fillDir
 		}
-		if errors.Is(access(path, mode), fs.ErrPermission) {
-			return failure(fmt.Sprintf("user %s cannot read and write %s", c.Account.User, path),
-				fmt.Sprintf("chown -R %s %s && chmod -R u+rwX %[2]s", c.Account.User, quoted(dir)))
+		if err != nil || errors.Is(access(path, mode), fs.ErrPermission) {
+			closed = path
+			return fs.SkipAll
 		}
 		return nil
 	})
+	return closed
+}
+
+// takeOver is the command that gives the daemon a tree.
+func (c *checker) takeOver(root string) string {
+	return fmt.Sprintf("chown -RH %s %s && chmod -R u+rwX %[2]s", c.Account.User, quoted(root))
 }
 
 func (c *checker) group() string { return service.GroupName(c.Account.GID) }

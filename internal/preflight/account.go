@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"strings"
@@ -31,14 +33,20 @@ type Daemon struct {
 // daemon on a socket.
 func Check(ctx context.Context, path string, find func(ctx context.Context, socket string) Daemon) (Report, error) {
 	cfg, err := config.Read(path)
+	if errors.Is(err, fs.ErrPermission) {
+		return Report{}, fmt.Errorf("%w. Run this command as root", err)
+	}
 	if err != nil {
-		return Report{Findings: []Finding{{Subject: "configuration", Result: Failed, Text: err.Error()}, withoutConfiguration}}, nil
+		return Report{Findings: []Finding{{Subject: "configuration", Result: Failed, Text: err.Error()}, withoutConfiguration, checkSwap(service.Account{}), checkClock("")}}, nil
 	}
 	account, err := service.Find(ctx, path, cfg.DataDir)
 	if err != nil {
 		return Report{}, err
 	}
-	q := request{Path: path, Account: account, Daemon: find(ctx, cfg.Socket), Listeners: listeners()}
+	q := request{Path: path, Account: account, Daemon: find(ctx, cfg.Socket), Listeners: listeners(), TokenDirs: map[string]string{}}
+	for _, m := range cfg.Modules {
+		q.TokenDirs[m.Name] = workerConfig(m).Folder()
+	}
 	r := Report{CheckedAs: describe(account)}
 	switch me := os.Geteuid(); {
 	case me == 0 && (account.UID != 0 || account.Unit != nil):

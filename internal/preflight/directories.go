@@ -24,7 +24,9 @@ func (c *checker) dataDir() {
 		c.ok(subject, "%s will be created at the start", dir)
 		return
 	}
-	if c.passes(subject, c.ownTree(dir)) {
+	if closed := firstClosed(dir); closed != "" {
+		c.add(subject, Failed, fmt.Sprintf("user %s cannot read and write %s", c.Account.User, closed), c.takeOver(dir))
+	} else {
 		c.ok(subject, "%s and its files are writable", dir)
 	}
 	if info.Mode()&0o022 != 0 {

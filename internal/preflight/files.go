@@ -3,6 +3,7 @@ package preflight
 import (
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/backups"
@@ -12,14 +13,15 @@ import (
 // with use. It reports whether all is well. Empty names are skipped.
 func (c *checker) files(subject string, secrets, public []string, use func() error) bool {
 	good := true
-	for i, path := range append(secrets, public...) {
-		if path == "" {
+	all := slices.Concat(secrets, public)
+	for i, path := range all {
+		if path == "" || slices.Contains(all[:i], path) {
 			continue
 		}
 		if !c.passes(subject, c.readable(path)) {
 			good = false
 		} else if info, err := os.Stat(path); err == nil && i < len(secrets) && info.Mode()&0o004 != 0 {
-			c.add(subject, Warning, path+" has a secret, and its mode lets all users read it", fmt.Sprintf("chown %s: %s && chmod 600 %[2]s", c.Account.User, quoted(path)))
+			c.add(subject, Warning, path+" has a secret, and its mode lets all users read it", fmt.Sprintf("chown %s %s && chmod 600 %[2]s", c.Account.User, quoted(path)))
 		}
 	}
 	return good && c.passes(subject, use())
@@ -89,7 +91,7 @@ func (c *checker) servers() {
 	}
 	for _, n := range c.cfg.Notify {
 		if subject := "notify " + n.Name; c.files(subject, []string{n.URLFile, n.TokenFile, n.SigningFile, n.PasswordFile}, []string{n.CAFile}, n.CheckFiles) {
-			c.notContacted(subject, "the test on the page Notifications")
+			c.notContacted(subject, "\"keyferry notifications test\"")
 		}
 	}
 	const restart = "a restart of an application"

@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/config"
@@ -15,6 +17,9 @@ import (
 func (c *checker) modules(ctx context.Context) {
 	for _, m := range c.cfg.Modules {
 		c.module(ctx, m)
+	}
+	if name := c.member.Module; name != "" && !slices.ContainsFunc(c.cfg.Modules, func(m config.Module) bool { return m.Name == name }) {
+		c.add("module "+name, Failed, "this node has its identity in that module, which is not in the configuration", fmt.Sprintf("add a [[module]] with name = %q", name))
 	}
 	for _, l := range c.cfg.Libraries {
 		subject := "library " + l.Name
@@ -29,15 +34,19 @@ func (c *checker) modules(ctx context.Context) {
 	}
 }
 
+func workerConfig(m config.Module) hsm.Config {
+	return hsm.Config{Name: m.Name, Path: m.Path, Env: m.Env, InitArgs: m.InitArgs}
+}
+
 // module loads a library in a worker and lists its tokens.
 func (c *checker) module(ctx context.Context, m config.Module) {
 	subject := "module " + m.Name
-	cfg := hsm.Config{Name: m.Name, Path: m.Path, Env: m.Env, InitArgs: m.InitArgs}
+	cfg := workerConfig(m)
 	if missing(m.Path) {
 		c.add(subject, Failed, m.Path+" does not exist", "install the client software of the HSM; \"keyferry configure\" lists the installed modules")
 		return
 	}
-	if !c.passes(subject, c.readable(m.Path)) || !c.passes(subject, c.tokenFiles(cfg)) {
+	if !c.passes(subject, c.readable(m.Path)) || !c.tokenFiles(subject, cfg) {
 		return
 	}
 	if c.Daemon.Silent || slices.Contains(c.Daemon.Cards, m.Name) {
@@ -51,41 +60,64 @@ func (c *checker) module(ctx context.Context, m config.Module) {
 		c.add(subject, Failed, err.Error(), fmt.Sprintf("check the module's path and env, and that user %s can use the HSM's device, files and service; vendors often have a group for that", c.Account.User))
 		return
 	}
-	if len(info.Tokens) == 0 {
-		c.add(subject, Failed, info.Description+" loads, but shows no token and no empty slot",
-			fmt.Sprintf("connect the HSM or assign a partition, and check that user %s can use it", c.Account.User))
-		return
-	}
-	tokens := 0
-	for _, t := range info.Tokens {
-		if t.Initialized {
-			tokens++
-		}
-	}
-	c.ok(subject, "%s %s loads; tokens: %d, empty slots: %d", info.Description, info.Version, tokens, len(info.Tokens)-tokens)
+	c.tokens(subject, m.Name == c.member.Module, info)
 }
 
-// tokenFiles checks the files of a module that is software. Such a module skips a token that it cannot read, or fails without a reason.
-func (c *checker) tokenFiles(m hsm.Config) error {
-	dir := m.Folder()
+// tokens judges what a module shows. identity is true if the node's own token should be there.
+func (c *checker) tokens(subject string, identity bool, info hsm.Info) {
+	product := info.Description
+	if maker := hsm.MakerOf(info); maker != nil {
+		product = maker.Name
+	}
+	product += ", version " + info.Version + ","
+	own := func(t hsm.TokenInfo) bool {
+		return slices.Contains([]string{t.Serial, t.Number, hsm.Address(t.Number, t.Label)}, c.member.Token)
+	}
+	remedy := fmt.Sprintf("check that the HSM is connected, that the module's env is right, and that user %s may use the HSM", c.Account.User)
+	switch {
+	case len(info.Tokens) == 0:
+		c.add(subject, Failed, product+" loads, but shows no token and no empty slot", remedy)
+	case identity && !slices.ContainsFunc(info.Tokens, own):
+		c.add(subject, Failed, product+" loads, but does not show the token "+c.member.Token+" with this node's identity", remedy)
+	default:
+		empty := len(slices.DeleteFunc(slices.Clone(info.Tokens), func(t hsm.TokenInfo) bool { return t.Initialized }))
+		c.ok(subject, "%s loads; tokens: %d, empty slots: %d", product, len(info.Tokens)-empty, empty)
+	}
+}
+
+const debianSoftHSM = "/etc/softhsm/softhsm2.conf"
+
+// tokenFiles reports whether a module that is software can use its files. If it cannot, SoftHSM fails without a reason, or hides a token.
+func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
+	good, dir := true, m.Folder()
 	if config.ModuleName(m.Path) == "softhsm" {
 		conf := cmp.Or(m.Env["SOFTHSM2_CONF"], os.Getenv("SOFTHSM2_CONF"))
 		if conf == "" && dir == "" && !missing(debianSoftHSM) {
 			conf = debianSoftHSM
 		}
-		if conf != "" {
-			if err := c.readable(conf); err != nil {
-				return err
-			}
+		good = conf == "" || c.passes(subject, c.readable(conf))
+	}
+	if dir == "" && !good {
+		dir = c.TokenDirs[m.Name] // as the caller, who may be root, could read it
+	}
+	if dir == "" || !c.passes(subject, c.writableDir(dir)) {
+		return good && dir == ""
+	}
+	tokens, err := os.ReadDir(dir)
+	good = c.passes(subject, err) && good
+	for _, token := range tokens {
+		path := filepath.Join(dir, token.Name())
+		closed := firstClosed(path)
+		if closed == "" {
+			continue
 		}
+		// The directory may be shared with programs of other users.
+		result := Warning
+		if info, err := os.Stat(path); err != nil || slices.Contains([]uint32{0, c.Account.UID}, info.Sys().(*syscall.Stat_t).Uid) {
+			result, good = Failed, false
+		}
+		c.add(subject, result, fmt.Sprintf("user %s cannot read and write %s, so the module hides that token or its keys", c.Account.User, closed),
+			"if the token is for Keyferry: "+c.takeOver(path))
 	}
-	if dir == "" {
-		return nil
-	}
-	if err := c.usable(dir, fillDir); err != nil {
-		return err
-	}
-	return c.ownTree(dir)
+	return good
 }
-
-const debianSoftHSM = "/etc/softhsm/softhsm2.conf"

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/membernote"
@@ -56,12 +57,14 @@ type request struct {
 	Account   service.Account
 	Daemon    Daemon
 	Listeners []listener
+	TokenDirs map[string]string // by module, for those that keep their tokens in files
 }
 
 // A checker runs the checks with the permissions of this process.
 type checker struct {
 	request
 	cfg       config.File
+	member    membernote.Note
 	ownDaemon bool // Daemon has this data directory
 	findings  []Finding
 }
@@ -106,6 +109,7 @@ func run(ctx context.Context, q request) []Finding {
 		c.restarts()
 		c.seal()
 		c.backups()
+		c.certificate(time.Now())
 		c.servers()
 	} else {
 		c.findings = append(c.findings, withoutConfiguration)
@@ -125,11 +129,11 @@ func (c *checker) configuration() bool {
 	if c.cfg, err = config.Read(c.Path); !c.passes(subject, err) {
 		return false
 	}
-	note, err := membernote.Read(c.cfg.DataDir)
+	c.member, err = membernote.Read(c.cfg.DataDir)
 	if errors.Is(err, fs.ErrPermission) {
 		err = nil // dataDir reports it
 	}
-	if c.passes(subject, errors.Join(err, membernote.CheckName(c.cfg.DataDir, note.Name, c.cfg.Name))) {
+	if c.passes(subject, errors.Join(err, membernote.CheckName(c.cfg.DataDir, c.member.Name, c.cfg.Name))) {
 		c.ok(subject, "%s is valid, for node %s", c.Path, c.cfg.Name)
 	}
 	if info, err := os.Stat(c.Path); err == nil && info.Mode()&0o002 != 0 {
