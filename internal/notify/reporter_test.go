@@ -1,0 +1,388 @@
+package notify
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/seed"
+)
+
+var ops = Recipient{Name: "ops", Severity: "warn"}
+
+const (
+	minute = time.Minute
+	long   = 30 * time.Minute // longer than any hold or retry
+)
+
+func TestOnceAcrossLeadersAndRestarts(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.begin("a", "node3", "bad")
+		w.after(minute, "ops")
+		w.kill("node1") // the next leader does not start the hold again
+		w.after(90*time.Second, "ops", "+a")
+		w.start("node1")
+		for _, name := range w.names() {
+			w.kill(name)
+			time.Sleep(minute)
+			w.start(name)
+			w.after(minute, "ops", "+a")
+		}
+		w.end("a")
+		w.after(long, "ops", "+a", "-a")
+		if got := w.got("ops"); !got[0].Began.Equal(got[1].Began) {
+			t.Errorf("the end has another beginning: %+v", got)
+		}
+	})
+}
+
+func TestCrashBeforeTheDeliveryIsRecorded(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.set(func() { w.delay["ops"] = 50 * time.Second })
+		w.begin("a", "", "bad")
+		w.after(150*time.Second, "ops", "+a")
+		w.kill("node1")
+		w.end("a")
+		w.after(long, "ops", "+a", "+a", "-a")
+	})
+}
+
+func TestOutOfSightIsNotOver(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.begin("a", "node3", "bad")
+		w.after(long, "ops", "+a")
+		w.kill("node3")
+		w.end("a")
+		w.after(long, "ops", "+a")
+		w.start("node3")
+		w.after(2*minute, "ops", "+a", "-a")
+	})
+}
+
+func TestFlapping(t *testing.T) {
+	play(t, 1, func(w *world) {
+		w.add(ops)
+		flap := func(on, off time.Duration) {
+			for range 20 {
+				w.begin("a", "node1", "bad")
+				time.Sleep(on)
+				w.end("a")
+				time.Sleep(off)
+			}
+		}
+		flap(90*time.Second, 5*minute)
+		w.after(0, "ops")
+		flap(20*time.Second, 30*time.Second)
+		w.after(0, "ops", "+a")
+		w.after(long, "ops", "+a", "-a")
+	})
+}
+
+func TestWhoGetsWhat(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.add(Recipient{Name: "pager", Severity: "bad"})
+		w.begin("a", "", "warn")
+		w.begin("b", "", "info")
+		w.after(4*minute, "ops")
+		w.after(2*minute, "ops", "+a")
+		w.after(0, "pager")
+		w.begin("a", "", "bad")
+		w.after(minute, "ops", "+a", "+a")
+		w.begin("a", "", "warn")
+		w.after(long, "pager", "+a")
+
+		w.add(Recipient{Name: "late", Severity: "bad", Approvals: true, KeyLabels: true}, "node2")
+		w.begin(KindApproval, "", "info")
+		w.after(20*time.Second, "late", "+a", "+"+KindApproval)
+		w.end(KindApproval)
+		w.after(20*time.Second, "late", "+a", "+"+KindApproval, "-"+KindApproval)
+		w.after(0, "ops", "+a", "+a")
+		if plain, labeled := w.got("ops")[0], w.got("late")[0]; plain.Text != "plain" || labeled.Text != "with a label" || labeled.Sender != "node2" {
+			t.Errorf("without labels: %+v; with labels: %+v", plain, labeled)
+		}
+	})
+}
+
+func TestAnotherNodeSends(t *testing.T) {
+	play(t, 7, func(w *world) {
+		w.add(ops)
+		w.set(func() {
+			for _, name := range w.names()[:6] {
+				w.broken["ops from "+name] = true
+			}
+		})
+		w.begin("a", "", "bad")
+		w.after(4*minute, "ops", "+a")
+	})
+}
+
+func TestFailingRecipient(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.add(Recipient{Name: "chat", Severity: "warn"}, "node2")
+		w.set(func() { w.broken["chat"], w.delay["chat"] = true, time.Hour })
+		w.begin("a", "", "bad")
+		w.after(150*time.Second, "ops", "+a")
+		w.end("a")
+		w.after(2*time.Hour, "ops", "+a", "-a", "+fails-chat")
+		w.set(func() {
+			if n := len(w.tries["chat"]); n < 18 || n > 26 {
+				t.Errorf("%d attempts in two hours", n)
+			}
+		})
+		chat := w.nodes["node3"].process.reporter.Overview(w.t.Context()).Recipients[0]
+		if !chat.Fails() || chat.Waiting != 2 || chat.Next.IsZero() || chat.Outlets[0].Error == "" || !chat.Delivered.IsZero() {
+			t.Errorf("another node shows %+v", chat)
+		}
+		w.set(func() { w.broken["chat"], w.delay["chat"] = false, 0 })
+		w.after(long, "chat", "-a", "+fails-chat", "-fails-chat")
+		w.after(0, "ops", "+a", "-a", "+fails-chat", "-fails-chat")
+	})
+}
+
+func TestRecipientOfAnOfflineNode(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops, "node3")
+		time.Sleep(minute)
+		w.kill("node3")
+		w.begin("a", "", "bad")
+		time.Sleep(long)
+		w.end("a")
+		time.Sleep(long)
+		if o := w.nodes["node2"].process.reporter.Overview(w.t.Context()); !o.Recipients[0].Fails() || len(o.Recipients[0].Offline) != 1 {
+			t.Errorf("%+v", o)
+		}
+		w.start("node3")
+		w.after(long, "ops", "-a", "+fails-ops", "-fails-ops")
+	})
+}
+
+func TestRepeatCostsNoWrites(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(Recipient{Name: "alertmanager", Severity: "warn", Repeat: minute})
+		w.begin("a", "", "bad")
+		time.Sleep(5 * minute)
+		w.set(func() { w.writes, w.tries["alertmanager"] = 0, nil })
+		time.Sleep(time.Hour)
+		w.set(func() {
+			if n := len(w.tries["alertmanager"]); n != 60 || w.writes > 0 {
+				t.Errorf("%d repetitions in an hour, %d writes", n, w.writes)
+			}
+		})
+	})
+}
+
+func TestNoRecipientNoWork(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.begin("a", "node2", "bad")
+		w.set(func() { w.nodes["node2"].side = 1 })
+		time.Sleep(long)
+		w.set(func() {
+			if w.looks+w.writes > 0 || w.nodes["node2"].disk != nil {
+				t.Errorf("%d looks, %d writes", w.looks, w.writes)
+			}
+		})
+	})
+}
+
+func TestLostMajority(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.begin("old", "node1", "bad")
+		w.after(long, "ops", "+old")
+		w.kill("node2")
+		w.kill("node3")
+		w.after(3*minute, "ops", "+old", "+alone-node1")
+		w.begin("new", "node1", "bad")
+		w.after(3*minute, "ops", "+old", "+alone-node1", "+new")
+		w.kill("node1")
+		w.start("node1")
+		w.end("new")
+		w.after(long, "ops", "+old", "+alone-node1", "+new", "-new")
+		w.start("node2")
+		w.after(long, "ops", "+old", "+alone-node1", "+new", "-new", "-alone-node1")
+	})
+}
+
+func TestSealedAfterAPowerCut(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops, "node2")
+		w.begin("a", "node2", "bad")
+		w.after(long, "ops", "+a")
+		seal := func(sealed bool) {
+			w.set(func() {
+				for _, m := range w.nodes {
+					m.sealed = sealed
+				}
+			})
+		}
+		seal(true)
+		w.after(long, "ops", "+a", "+sealed-node2")
+		seal(false)
+		w.after(long, "ops", "+a", "+sealed-node2", "-sealed-node2")
+	})
+}
+
+func TestRemovedNodeFallsSilent(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.begin("a", "node3", "bad")
+		w.after(long, "ops", "+a")
+		w.set(func() { w.nodes["node3"].side = 1 })
+		w.after(long, "ops", "+a", "+alone-node3")
+		w.set(func() { w.nodes["node3"].removed = true })
+		time.Sleep(long)
+		got := w.got("ops")[2:]
+		if len(got) != 2 || slices.ContainsFunc(got, func(m Message) bool {
+			return m.Ended.IsZero() || !strings.Contains(m.Text, "node3 is no longer a member")
+		}) {
+			t.Errorf("after the removal: %+v", got)
+		}
+	})
+}
+
+func TestDuringAnUpgrade(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.set(func() { w.older, w.leader = true, "node3" })
+		w.add(ops, "node2", "node3")
+		w.begin("a", "node2", "bad")
+		w.after(long, "ops", "+a")
+		w.set(func() { w.older = false })
+		w.after(long, "ops", "+a", "+a")
+		w.end("a")
+		w.after(long, "ops", "+a", "+a", "-a")
+	})
+}
+
+func TestFullDisk(t *testing.T) {
+	play(t, 1, func(w *world) {
+		w.add(ops)
+		time.Sleep(minute)
+		w.set(func() { w.full = true })
+		w.begin("disk", "node1", "bad")
+		w.after(long, "ops", "+disk")
+		w.set(func() { w.full = false })
+		w.end("disk")
+		w.after(long, "ops", "+disk", "-disk")
+	})
+}
+
+// A flood of lesser problems leaves room for an urgent one, and a recipient that fails for good does not fill the ledger.
+func TestLedgerIsBounded(t *testing.T) {
+	l, at := edit(cluster.Notices{Recipients: []cluster.NoticeRecipient{{Name: "ops", Severity: "info"}}}), time.Now()
+	timing := Timing{Expire: time.Hour}
+	for round := range 4 {
+		o := observation{now: at, over: map[string]bool{}, gone: func(string) bool { return false }, admits: func(Finding) bool { return true }}
+		for id := range l.open() {
+			o.over[id] = true
+		}
+		l.follow(o, timing, nil)
+		for i := range cluster.MaxNotices {
+			o.found = append(o.found, Finding{ID: fmt.Sprint(round, "-", i), Severity: "warn"})
+		}
+		o.found = append(o.found, Finding{ID: fmt.Sprint("urgent-", round), Severity: "bad"})
+		_, left := l.follow(o, timing, nil)
+		l.tidy(at, timing)
+		if _, there := l.open()[fmt.Sprint("urgent-", round)]; !there || left == 0 || len(l.List) > cluster.MaxNotices {
+			t.Fatalf("round %d: urgent %v, %d left out, %d notices", round, there, left, len(l.List))
+		}
+		at = at.Add(time.Second)
+	}
+	if l.tidy(at.Add(2*time.Hour), timing); len(l.List) != len(l.open()) {
+		t.Errorf("%d old ends are kept", len(l.List)-len(l.open()))
+	}
+}
+
+// TestRandomFaults has problems come and go among crashes, partitions, elections and failing recipients. The world judges each
+// message. Once all is repaired, each recipient must know exactly the problems that exist.
+func TestRandomFaults(t *testing.T) {
+	first := seed.For(t)
+	for run := range uint64(40) {
+		random := rand.New(rand.NewPCG(first, run))
+		play(t, 1+2*random.IntN(3), func(w *world) {
+			names, recipients := w.names(), []string{"ops", "chat"}
+			pick := func(list []string) string { return list[random.IntN(len(list))] }
+			w.set(func() { w.older, w.delay["ops"] = random.IntN(4) == 0, 8*time.Second })
+			w.add(ops)
+			w.add(Recipient{Name: "chat", Severity: "warn"}, pick(names))
+			time.Sleep(minute)
+			for range 60 {
+				time.Sleep(time.Duration(random.IntN(200))*time.Second + 7*time.Millisecond)
+				name := pick(names)
+				m, owner := w.nodes[name], pick([]string{name, ""})
+				switch random.IntN(10) {
+				case 0, 1, 2:
+					w.begin("problem-"+owner, owner, pick([]string{"bad", "warn"}))
+				case 3, 4:
+					w.end("problem-" + owner)
+				case 5:
+					w.kill(name)
+				case 6:
+					w.kill(name)
+					w.set(func() { m.sealed, m.side = random.IntN(5) == 0, 0 })
+					w.start(name)
+				case 7:
+					w.set(func() { m.side = random.IntN(2) })
+				case 8:
+					w.set(func() { w.leader, w.older = name, w.older && random.IntN(3) > 0 })
+				case 9:
+					w.set(func() { w.broken[pick(recipients)] = random.IntN(2) == 0 })
+				}
+			}
+			for _, name := range names {
+				w.kill(name)
+				w.set(func() { clear(w.broken); w.nodes[name].sealed, w.nodes[name].side = false, 0 })
+				w.start(name)
+			}
+			time.Sleep(long)
+			w.knowsAll(run, recipients)
+			for _, owner := range append(names, "") {
+				w.end("problem-" + owner)
+			}
+			time.Sleep(long)
+			w.knowsAll(run, recipients)
+			for _, name := range names {
+				for _, l := range w.nodes[name].process.reporter.Ledgers() {
+					if len(l.List) > 0 {
+						w.t.Errorf("run %d: %s keeps %+v", run, name, l.List)
+					}
+				}
+			}
+		})
+	}
+}
+
+// knowsAll checks that each recipient has an open message for what exists, and that the last message about anything else is an end.
+func (w *world) knowsAll(run uint64, recipients []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, name := range recipients {
+		last, open := map[string]Message{}, map[string]map[int64]bool{}
+		for _, m := range w.inbox[name] {
+			if last[m.ID] = m; open[m.ID] == nil {
+				open[m.ID] = map[int64]bool{}
+			}
+			if open[m.ID][m.Began.UnixMilli()] = true; !m.Ended.IsZero() {
+				delete(open[m.ID], m.Began.UnixMilli())
+			}
+		}
+		for id, m := range last {
+			if _, exists := w.problems[id]; !exists && m.Ended.IsZero() {
+				w.t.Errorf("run %d: %s has no end of %+v", run, name, m)
+			}
+		}
+		for id := range w.problems {
+			if len(open[id]) == 0 {
+				w.t.Errorf("run %d: %s does not know of %s", run, name, id)
+			}
+		}
+	}
+}
