@@ -116,6 +116,7 @@ soak: deps-test search search-fixes ## these two, and faults at random: historie
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -timeout 50h ./node
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHierarchies$$' -timeout 50h ./node/issuing
 	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/reconcile/model ./internal/backedup
+	KEYFERRY_SOAK=1 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestRandomFaults$$' -timeout 50h ./internal/notify
 	KEYFERRY_SOAK=$(or $(BACKUPS),50) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestBackupHistories$$' -v -timeout 50h ./cmd/keyferry
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSoak$$' -v -timeout 50h ./cmd/keyferry
 
@@ -170,8 +171,9 @@ screenshots: deps-test ## pictures of the pages to screenshots/, and the one in 
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 	cp screenshots/coverage-light-1440.png docs/coverage.png
 
-docs: ## write docs/settings.md from the tags in internal/config
+docs: ## write docs/settings.md from the tags in internal/config, and the table of kinds in docs/guides/notifications.md
 	$(GO) test ./internal/config -run '^TestSettingsReference$$' -count=1 -update
+	$(GO) test ./webconf/situation -run '^TestGuideHasAllKinds$$' -count=1 -update
 
 # Building Keyferry needs no Node.js: the results are committed. With an unchanged lock file, they come out the same.
 assets: ## rebuild the font, icons and script libraries in assets/static from assets/vendor/package-lock.json (needs npm)

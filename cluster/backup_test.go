@@ -78,6 +78,7 @@ func testRestoring(node string, open ...string) Restoring {
 // Everything is lost, and one new machine with a new HSM goes on.
 func TestRestoreOnNewHSM(t *testing.T) {
 	lost := lostCluster(t)
+	lost.Notices, _ = Notices{}.With(testNotices())
 	var file bytes.Buffer
 	if err := lost.WriteBackup(&file); err != nil {
 		t.Fatal(err)
@@ -105,6 +106,9 @@ func TestRestoreOnNewHSM(t *testing.T) {
 		s := w.nodes["node9"].State()
 		if got := sorted(s.Nodes); !slices.Equal(got, []string{"node9"}) || s.Nodes["node9"].Status != Connected {
 			t.Errorf("the nodes are %v", got)
+		}
+		if len(lost.Notices.List) == 0 || len(s.Notices.List)+len(s.Notices.Recipients) > 0 {
+			t.Errorf("the restore revives notifications: %+v of %+v", s.Notices, lost.Notices)
 		}
 		if !bytes.Equal(s.Cluster.Owner, r.Owner) || len(s.Cluster.Former) != 1 || s.Cluster.Generation != r.Generation || s.Cluster.ID != lost.Cluster.ID {
 			t.Errorf("the cluster is %+v", s.Cluster)

@@ -42,7 +42,7 @@ var otherActs = []struct {
 	{MayRestartApps, "app.restart app.deliver"},
 	{MayMakeBackups, "backup.create backup.test"}, // settle creates backups
 	{MayDrill, "backup.drill backup.ask-cards backup.read-card"},
-	{MayManageNodes, "identity.request identity.rekey identity.renew owner.make notification.test"},
+	{MayManageNodes, "identity.request identity.rekey identity.renew owner.make node.configure notification.test"},
 	{MayExportAudit, "audit.export"},
 	{MayKeepAccount, "session.end"},
 }

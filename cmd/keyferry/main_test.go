@@ -40,6 +40,7 @@ func TestMain(m *testing.M) {
 	case len(os.Args) == 3 && os.Args[1] == "serve-until":
 		err = serveAs(os.Args[2], func(c *node.Config) {
 			c.Fault, c.Write, c.SnapshotEvery = holdAt(os.Args[2]), failAt(os.Args[2], c.Dir), 300*time.Millisecond
+			c.Notify = hasty
 		})
 	case len(os.Args) == 4 && os.Args[1] == "serve-older":
 		err = serveOlder(os.Args[2], os.Args[3])

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/spf13/cobra"
 )
@@ -48,13 +49,9 @@ type status struct {
 		Active int `json:"active"`
 		Total  int `json:"total"`
 	} `json:"slots"`
-	Keys     coverage.Summary `json:"keys"`
-	Sealing  nodekey.Sealing  `json:"sealing"`
-	Problems []struct {
-		Severity string `json:"severity"`
-		Text     string `json:"text"`
-		Remedy   string `json:"remedy"`
-	} `json:"problems"`
+	Keys     coverage.Summary    `json:"keys"`
+	Sealing  nodekey.Sealing     `json:"sealing"`
+	Problems []situation.Problem `json:"problems"`
 }
 
 // votes says what the loss of a node means.

@@ -26,8 +26,8 @@ type book struct {
 
 const (
 	// A look at 100,000 keys takes long, so the pause after one is lookShare times as long, up to maxPause.
-	lookShare = 50
-	maxPause  = time.Minute
+	lookShare = 30
+	maxPause  = 5 * time.Minute
 
 	// stopTime is how long a daemon that stops waits for attempts under way, and then to record them.
 	stopTime = 2 * time.Second

@@ -3,6 +3,7 @@ package notify
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -304,8 +305,11 @@ func TestLedgerIsBounded(t *testing.T) {
 // TestRandomFaults has problems come and go among crashes, partitions, elections and failing recipients. The world judges each
 // message. Once all is repaired, each recipient must know exactly the problems that exist.
 func TestRandomFaults(t *testing.T) {
-	first := seed.For(t)
-	for run := range uint64(40) {
+	first, runs := seed.For(t), uint64(15)
+	if os.Getenv("KEYFERRY_SOAK") != "" {
+		runs = 500
+	}
+	for run := range runs {
 		random := rand.New(rand.NewPCG(first, run))
 		play(t, 1+2*random.IntN(3), func(w *world) {
 			names, recipients := w.names(), []string{"ops", "chat"}

@@ -62,14 +62,15 @@ func clientNotExpired(v *Situation, id Identity) bool {
 	return !there || c.Suspended || c.Until.After(v.Now) || v.Now.Sub(c.Total().Last) >= clientInUse
 }
 
-// hidden reports whether a test holds for a key on a node that has the slot, but cannot be asked now.
+// hidden reports whether a test holds for a key on a node that takes part in the slot, but cannot be asked now.
 func (v *Situation) hidden(test func(k coverage.KeyCoverage, node string) bool) bool {
 	for _, k := range v.Coverage {
 		for node, p := range k.Nodes {
 			if p != coverage.Unknown && p != coverage.SlotDown {
 				continue
 			}
-			if _, has := v.State.Slots[k.Slot].Seats[node]; has && k.Accepted == nil && test(k, node) {
+			slot := v.State.Slots[k.Slot]
+			if seat, has := slot.Seats[node]; has && !seat.Waits && slot.Sync.Takes(node) && k.Accepted == nil && test(k, node) {
 				return true
 			}
 		}

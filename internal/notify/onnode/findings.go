@@ -1,6 +1,7 @@
 package onnode
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -47,8 +48,8 @@ func finding(p situation.Problem, node, console string) notify.Finding {
 	kind := situation.KindOf(p.Kind)
 	f := notify.Finding{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: acts.Line(p.Subject), Severity: p.Severity, Passing: p.Passing(),
 		Wording: notify.Wording{Text: clip(p.Text), Remedy: clip(p.Remedy), URL: p.Path}}
-	if strings.HasPrefix(p.Path, "/") {
-		f.Wording.URL = console + p.Path
+	if path := cmp.Or(p.Path, "/"); strings.HasPrefix(path, "/") && console != "" {
+		f.Wording.URL = console + path
 	}
 	if kind.Local {
 		f.Witness = node

@@ -1,0 +1,205 @@
+package onnode
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/apps"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// canary is the label of every key, and is in the text of every error.
+const canary = "CANARY"
+
+// twoNodes is a cluster whose nodes both have a key in the open slot ca, as node1 sees it.
+func twoNodes() *situation.Situation {
+	now := time.Now()
+	s := &cluster.State{Nodes: map[string]cluster.Node{}, Slots: map[string]cluster.Slot{"ca": {Label: "ca", Seats: map[string]cluster.Seat{}}}, Keys: map[string]map[string]cluster.Inventory{"ca": {}}}
+	v := &situation.Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true}, AdminOpen: true, Seen: map[string]acts.Seen{},
+		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: cluster.Manual, State: cluster.Active}}}
+	for _, name := range []string{"node1", "node2"} {
+		s.Nodes[name] = cluster.Node{Name: name, Protocol: protocol, Status: cluster.Connected, WebURL: "https://" + name}
+		s.Slots["ca"].Seats[name] = cluster.Seat{Node: name, Serial: name, Mode: cluster.Manual, State: cluster.Active}
+		s.Keys["ca"][name] = cluster.Inventory{Reported: now, Keys: map[string]cluster.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}}}
+		v.Seen[name] = acts.Seen{Answers: true}
+	}
+	return v
+}
+
+func compareKeys(v *situation.Situation) *situation.Situation {
+	v.Coverage = coverage.Of(v.State, func(name string) acts.Seen { return v.Seen[name] }, v.Now)
+	v.Summary = coverage.Summarize(v.Coverage)
+	return v
+}
+
+type change func(*situation.Situation)
+
+func seat(state cluster.SeatState) change {
+	return func(v *situation.Situation) {
+		v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", Serial: "node2", Mode: cluster.Manual, State: state, Reason: canary}
+	}
+}
+
+func offline(v *situation.Situation)    { v.Seen["node2"] = acts.Seen{Error: canary} }
+func noMajority(v *situation.Situation) { v.Status.Quorum = false }
+func closedHere(v *situation.Situation) { v.Slots[0].State = cluster.Down }
+func lacksKey(v *situation.Situation)   { clear(v.State.Keys["ca"]["node2"].Keys) }
+func adminShut(v *situation.Situation)  { v.AdminOpen = false }
+func diskFull(v *situation.Situation) {
+	v.Seen["node2"] = acts.Seen{Answers: true, Health: acts.Health{DiskFull: true}}
+}
+func moduleDown(v *situation.Situation) { v.Modules["hsm"] = modules.Health{Err: errors.New(canary)} }
+func expires(v *situation.Situation) {
+	v.Tasks = []issuing.Task{{Slot: "ca", Label: canary, Fingerprint: "ab", Ends: v.Now.Add(time.Hour)}, {Slot: "ca", Label: canary, Fingerprint: "cd"}}
+}
+func request(v *situation.Situation) {
+	v.State.Approvals = map[string]cluster.Approval{"r1": {ID: "r1", Act: "key.destroy", Object: "key/" + canary, Detail: canary, Asker: cluster.Actor{Name: "alice"},
+		State: cluster.ApprovalWaiting, Expires: v.Now.Add(time.Hour)}}
+}
+
+func after(changes ...change) *situation.Situation {
+	v := twoNodes()
+	for _, c := range changes {
+		c(v)
+	}
+	return compareKeys(v)
+}
+
+func find(t *testing.T, v *situation.Situation, kind string) notify.Finding {
+	t.Helper()
+	found := see(v, true, nil).Found
+	i := slices.IndexFunc(found, func(f notify.Finding) bool { return f.Kind == kind })
+	if i < 0 {
+		t.Fatalf("no %s in %+v", kind, found)
+	}
+	return found[i]
+}
+
+// Each problem leaves the status page in the hidden situation, and is over only in the healthy one.
+func TestHiddenIsNotOver(t *testing.T) {
+	for _, c := range []struct {
+		kind   string
+		begins change
+		hidden []change
+	}{
+		{"slot_closed", seat(cluster.Down), []change{seat(cluster.Down), offline}},
+		{"slot_closed", seat(cluster.Down), []change{seat(cluster.Broken)}},
+		{"slot_closed", seat(cluster.Down), []change{noMajority}},
+		{"slot_broken", seat(cluster.Broken), []change{seat(cluster.Down)}},
+		{"disk_full", diskFull, []change{offline}},
+		{"keys_missing", lacksKey, []change{lacksKey, offline}},
+		{"keys_missing", lacksKey, []change{lacksKey, seat(cluster.Down)}},
+		{"admin_token_closed", adminShut, []change{adminShut, moduleDown}},
+		{"certificate_expires", expires, []change{closedHere}},
+		{"module_down", moduleDown, []change{func(v *situation.Situation) { v.Removed = v.Now }}},
+		{"module_down", moduleDown, []change{func(v *situation.Situation) { v.Node = "node2" }}},
+		{notify.KindApproval, request, []change{noMajority}},
+	} {
+		f := find(t, after(c.begins), c.kind)
+		open := []cluster.Notice{{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}}
+		if s := see(after(c.hidden...), true, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, func(g notify.Finding) bool { return g.ID == f.ID }) {
+			t.Errorf("%s is not hidden: %+v", c.kind, s)
+		}
+		if s := see(after(), true, open); len(s.Over) != 1 {
+			t.Errorf("%s does not end: %+v", c.kind, s)
+		}
+	}
+}
+
+// A node that is offline with all keys does not keep a gap open that another node has closed.
+func TestGapEndsBesideAnOfflineNode(t *testing.T) {
+	f := find(t, after(lacksKey), "keys_missing")
+	if s := see(after(offline), true, []cluster.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestIDIsTheSameEverywhere(t *testing.T) {
+	alone := find(t, after(seat(cluster.Down)), "slot_closed")
+	onItsNode := find(t, after(closedHere, func(v *situation.Situation) { v.Node, v.Now = "node2", v.Now.Add(time.Hour) }), "slot_closed")
+	var both []string
+	for _, f := range see(after(seat(cluster.Down), closedHere), true, nil).Found {
+		if f.Kind == "slot_closed" {
+			both = append(both, f.ID)
+		}
+	}
+	if alone.ID != onItsNode.ID || len(both) != 2 || both[1] != alone.ID || both[0] == alone.ID {
+		t.Errorf("%s, on its node %s, with another closed slot %v", alone.ID, onItsNode.ID, both)
+	}
+}
+
+// All but Labeled may reach any recipient, and partly the replicated state.
+func TestLabelsAreOnlyInLabeled(t *testing.T) {
+	others := func(v *situation.Situation) {
+		s, key := v.State, keysync.WaitingKey{Key: coverage.KeyName{Label: canary, ID: canary}, Reason: canary, Deletion: &coverage.Deletion{}}
+		lost, postponed := key, key
+		lost.Deletion, postponed.Deletion = &coverage.Deletion{Loss: true}, &coverage.Deletion{Postponed: true}
+		v.Waiting = []keysync.Waiting{{Slot: "ca", Releases: []keysync.WaitingKey{key}, Removed: []keysync.WaitingKey{key}, Deletions: []keysync.WaitingKey{key, lost, postponed}}}
+		v.Audit.Damage, v.Audit.Alerts, v.Audit.Syslog.Error, v.Swappable, v.AdminRefused, v.Reloaded.Error = canary, 1, canary, canary, errors.New(canary), canary
+		v.Slots[0].Unnoticed, v.Slots[0].Loose, v.Slots[0].CodeRefused = canary, 1, true
+		v.Limits = []modules.KeyLimit{{Slot: "ca", Why: canary, Remedy: canary}}
+		v.AppHolds = map[string]map[string]apps.Hold{"ejbca": {"node1": {Cause: canary, Remedy: canary}}}
+		v.Seen["node1"] = acts.Seen{Answers: true, Health: acts.Health{Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "ca", Why: canary}}, Unlisted: map[string]int{"ca": 1}}}
+		v.Failing = []cluster.NoticeRecipient{{Name: "ops", Failures: 4}}
+		s.Apps = map[string]cluster.App{"ejbca": {Runs: map[string]cluster.Run{"node1": {Detail: canary}}, Restart: cluster.Restart{Kind: "unit"}}}
+		s.Escrow = cluster.Escrow{Masters: map[string]cluster.MasterKey{"m": {Slot: "ca", Label: canary}},
+			Keys: map[string]cluster.Escrowed{"ab": {Label: canary, Master: "m", Checks: map[string]cluster.EscrowCheck{"node2": {Problem: canary}}}}}
+		s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: v.Now}
+		s.Backup.Runs = map[string][]cluster.BackupRun{"node1": {{Target: "nas", Error: canary}}}
+	}
+	kinds, labeled := map[string]bool{}, map[string]bool{}
+	for _, v := range []*situation.Situation{after(lacksKey, expires, request, moduleDown, others), after(seat(cluster.Broken), closedHere, noMajority), after(offline)} {
+		for _, f := range see(v, true, nil).Found {
+			if kinds[f.Kind] = true; strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
+				labeled[f.Kind] = true
+			}
+			f.Labeled = describe(cluster.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject}, "https://node1")
+			if all, _ := json.Marshal(f); strings.Contains(string(all), canary) || !strings.HasPrefix(f.Wording.URL, "https://node") {
+				t.Errorf("%s", all)
+			}
+		}
+	}
+	if t.Logf("%d kinds, %d with the canary", len(kinds), len(labeled)); len(kinds) < 30 || len(labeled) < 18 {
+		t.Errorf("too few problems were tried: %v", labeled)
+	}
+}
+
+func TestRoles(t *testing.T) {
+	state := func(protocols ...int) *cluster.State {
+		s := &cluster.State{Nodes: map[string]cluster.Node{}}
+		for i, name := range []string{"a", "b", "c"} {
+			s.Nodes[name] = cluster.Node{Protocol: protocols[i], Status: cluster.Connected}
+		}
+		return s
+	}
+	for name, c := range map[string]struct {
+		state     *cluster.State
+		leader    string
+		answering []string
+		want      notify.Role
+	}{
+		"leads":                     {state(4, 4, 4), "b", []string{"a", "c"}, notify.Leader},
+		"follows":                   {state(4, 4, 4), "c", []string{"c"}, notify.Follower},
+		"no majority":               {state(4, 4, 4), "", nil, notify.Alone},
+		"joins":                     {&cluster.State{}, "", nil, notify.Follower},
+		"first upgraded":            {state(3, 4, 4), "a", []string{"a", "c"}, notify.StandIn},
+		"second upgraded":           {state(4, 4, 3), "b", []string{"a", "c"}, notify.Follower},
+		"first upgraded is offline": {state(4, 4, 3), "c", []string{"c"}, notify.StandIn},
+	} {
+		if got := role(c.state, cluster.Status{Node: "b", Leader: c.leader, Quorum: c.leader != ""}, c.answering); got != c.want {
+			t.Errorf("%s: role %d, want %d", name, got, c.want)
+		}
+	}
+}
