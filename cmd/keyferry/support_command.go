@@ -85,6 +85,9 @@ func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
 	b.Add("unit-state.txt", "the state of the unit", func() (string, error) { return support.UnitState(ctx) })
 	b.Add("daemon.log", "the last lines of the log of the running daemon, from its memory", func() (string, error) {
 		log, err := askBriefly[struct{ Text string }](ctx, daemon, "/log")
+		if refused, ok := errors.AsType[*apiError](err); ok && refused.Code == "not_found" {
+			err = errors.New("the running daemon has an older version, which keeps no log in memory")
+		}
 		if err == nil && log.Text == "" {
 			err = errors.New("the daemon has logged nothing at its log_level")
 		}

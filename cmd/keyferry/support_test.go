@@ -245,6 +245,7 @@ func TestSupportBundle(t *testing.T) {
 	n.metrics("", metricsToken, "keyferry_member 1")
 	n.must("", "apps", "add", "web", "--slot", "generated", "--webhook", "deployer")
 	n.refuses("certificate", "", "apps", "restart", "web")
+	n.refuses("", "", "notifications", "test")
 	in, typed := io.Pipe()
 	shown := &paper{typed: typed}
 	if err := newApp(in, shown, io.Discard).run(t.Context(), []string{"--socket", n.socket, "backup", "code"}); err != nil {
