@@ -75,7 +75,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile
+SEQUENTIAL := internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile internal/preflight internal/configure
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 

@@ -131,7 +131,7 @@ func (c *change) chooseModule(wanted string, add bool) error {
 	if config.ModuleName(o.Path) == "softhsm" {
 		c.softHSM = newSoftHSM(c.path, c.DataDir())
 		m.Env = map[string]string{"SOFTHSM2_CONF": c.softHSM.conf}
-		c.note("SoftHSM keeps this node's tokens in files, where %s says. Tokens elsewhere are not used.", c.softHSM.conf)
+		c.note("SoftHSM uses only the token directory that %s names.", c.softHSM.conf)
 	}
 	if o.needsSetup {
 		c.note("Module %s needs a configuration file of its own: see its manual, and name that file in env of the [[module]].", o.Name)

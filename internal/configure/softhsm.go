@@ -23,6 +23,9 @@ func (s *softHSM) prepare(account service.Account) error {
 	if _, err := os.Lstat(s.conf); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if err := makeDir(filepath.Dir(s.tokens)); err != nil {
+		return err
+	}
 	switch err := os.Mkdir(s.tokens, 0o700); {
 	case errors.Is(err, fs.ErrExist): // from an earlier installation
 	case err != nil:

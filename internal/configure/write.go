@@ -25,10 +25,8 @@ func writeFile(path string, text []byte, mode fs.FileMode, account service.Accou
 		uid, gid, mode = int(owner.Uid), int(owner.Gid), old.Mode().Perm()
 	}
 	dir := filepath.Dir(path)
-	if os.Mkdir(dir, 0o755) == nil {
-		if err := os.Chmod(dir, 0o755); err != nil { // whatever root's umask, the daemon must get through
-			return err
-		}
+	if err := makeDir(dir); err != nil {
+		return err
 	}
 	f, err := os.CreateTemp(dir, ".keyferry-*")
 	if err != nil {
@@ -43,6 +41,17 @@ func writeFile(path string, text []byte, mode fs.FileMode, account service.Accou
 		return fmt.Errorf("writing %s: %w", path, err)
 	}
 	return store.SyncDir(dir)
+}
+
+// makeDir creates what is missing of a path, so that the daemon can pass whatever root's umask is.
+func makeDir(dir string) error {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeDir(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	return cmp.Or(os.Mkdir(dir, 0o755), os.Chmod(dir, 0o755))
 }
 
 // copyACL keeps what setfacl has granted.

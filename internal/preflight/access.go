@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/service"
 	"golang.org/x/sys/unix"
 )
@@ -77,16 +78,12 @@ func (c *checker) creatableDir(path string) error {
 
 // sandbox returns why the unit keeps the daemon from a path. The checks themselves run outside the unit.
 func (c *checker) sandbox(path string, mode uint32) error {
-	paths := []string{path}
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		path, paths = real, append(paths, real)
-	}
-	for _, p := range paths {
+	for _, p := range []string{path, resolved(path)} {
 		if c.Account.Unit.Hides(p) {
 			return failure(service.UnitName+" hides "+p+" from the daemon", "use a place outside /home and /root, or change ProtectHome= or InaccessiblePaths= with \"systemctl edit keyferry\"")
 		}
 	}
-	if mode&unix.W_OK != 0 && c.Account.Unit.Protects(path) {
+	if mode&unix.W_OK != 0 && c.Account.Unit.Protects(resolved(path)) {
 		return failure(service.UnitName+" makes "+path+" read-only for the daemon", "use a place below /var, or add it to ReadWritePaths= with \"systemctl edit keyferry\"")
 	}
 	return nil
@@ -138,6 +135,8 @@ func (c *checker) denied(path string, mode uint32) error {
 		return failure(text, fmt.Sprintf("give the device a group with a udev rule, and add %s to that group", user))
 	case at == c.Path || mode == read && info.Mode()&0o111 != 0: // the daemon must not be able to change these
 		return failure(text, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), quoted(at)))
+	case at == config.DefaultDataDir:
+		return failure(text, c.takeOver(at))
 	case info.IsDir(): // which may be /run or /var/backups
 		return failure(text, fmt.Sprintf("use a directory that is for Keyferry only; if this one is: chown %s %s && chmod u+rwx %[2]s", user, quoted(at)))
 	case mode == read:
@@ -168,10 +167,7 @@ func obstacle(path string) (string, fs.FileInfo) {
 
 // firstClosed returns the first thing in a tree that the daemon cannot change, such as a file that root has left there, or "".
 func firstClosed(root string) (closed string) {
-	if real, err := filepath.EvalSymlinks(root); err == nil {
-		root = real
-	}
-	filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+	filepath.WalkDir(resolved(root), func(path string, d fs.DirEntry, err error) error {
 		mode := uint32(change)
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // a running daemon has removed it
@@ -190,9 +186,17 @@ func firstClosed(root string) (closed string) {
 	return closed
 }
 
-// takeOver is the command that gives the daemon a tree.
+// takeOver is the command that gives the daemon a tree. It resolves links, so that root sees what it gives away.
 func (c *checker) takeOver(root string) string {
-	return fmt.Sprintf("chown -RH %s %s && chmod -R u+rwX %[2]s", c.Account.User, quoted(root))
+	return fmt.Sprintf("chown -R %s %s && chmod -R u+rwX %[2]s", c.Account.User, quoted(resolved(root)))
+}
+
+// resolved returns path without links, or as it is if they cannot be followed.
+func resolved(path string) string {
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		return real
+	}
+	return path
 }
 
 func (c *checker) group() string { return service.GroupName(c.Account.GID) }

@@ -1,15 +1,11 @@
 package preflight
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"net/url"
 	"slices"
-	"time"
 
 	"github.com/keyferry/keyferry/internal/service"
 	"golang.org/x/sys/unix"
@@ -87,53 +83,4 @@ func (c *checker) portInUse(setting, address string, at netip.AddrPort) {
 	default:
 		c.add(setting, Failed, address+" is in use", "find the program with \"ss -ltnp\" and stop it, or change "+setting)
 	}
-}
-
-func lookupHost(ctx context.Context, host string) ([]netip.Addr, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-}
-
-// addresses checks what this machine can know about the addresses that others use.
-func (c *checker) addresses(ctx context.Context, lookup func(context.Context, string) ([]netip.Addr, error)) {
-	host, port, _ := net.SplitHostPort(c.cfg.Peer.Address) // the configuration is valid
-	c.address(ctx, lookup, "peer.address", host, port, c.cfg.Peer.Listen, "other nodes")
-	u, _ := url.Parse(c.cfg.WebConf.URL)
-	c.address(ctx, lookup, "webconf.url", u.Hostname(), cmp.Or(u.Port(), "443"), c.cfg.WebConf.Listen, "browsers")
-}
-
-func (c *checker) address(ctx context.Context, lookup func(context.Context, string) ([]netip.Addr, error), setting, host, port, listen, who string) {
-	const other = "\"keyferry configure --host HOST\""
-	if ip, err := netip.ParseAddr(host); host == "" || host == "localhost" || err == nil && (ip.IsLoopback() || ip.IsUnspecified()) {
-		c.add(setting, Warning, who+" can reach "+net.JoinHostPort(host, port)+" only from this machine", "set its name or address with "+other)
-		return
-	}
-	listenHost, listenPort, _ := net.SplitHostPort(listen)
-	if listenPort != port || listenHost == "localhost" || net.ParseIP(listenHost).IsLoopback() {
-		c.add(setting, Unchecked, fmt.Sprintf("%s connect to %s, and the daemon listens on %s", who, net.JoinHostPort(host, port), listen), "unless a proxy forwards the connections, correct one of the two")
-		return
-	}
-	ips, err := lookup(ctx, host)
-	if err != nil {
-		c.add(setting, Warning, "this machine cannot resolve "+host, "add it to DNS, or set another name or address with "+other)
-		return
-	}
-	switch i := slices.IndexFunc(ips, func(ip netip.Addr) bool { return !ip.IsLoopback() && !ip.IsLinkLocalUnicast() }); {
-	case i < 0: // as with the line for 127.0.1.1 in Debian's /etc/hosts
-		c.add(setting, Unchecked, fmt.Sprintf("%s is a loopback address here, which does not show whether %s can resolve it", host, who), "run \"getent hosts "+host+"\" on another machine; if that fails, use "+other)
-	case slices.ContainsFunc(ips, isLocal):
-		c.ok(setting, "%s is an address of this machine; firewalls must let %s reach port %s", host, who, port)
-	default:
-		c.add(setting, Warning, fmt.Sprintf("%s is %s, which is not an address of this machine", host, ips[i].Unmap()), "unless that forwards the connections, correct DNS or use "+other)
-	}
-}
-
-// isLocal reports whether other machines can reach this one at ip.
-func isLocal(ip netip.Addr) bool {
-	own, _ := net.InterfaceAddrs() // without them, no address counts as local
-	return !ip.IsLoopback() && slices.ContainsFunc(own, func(a net.Addr) bool {
-		n, ok := a.(*net.IPNet)
-		return ok && n.IP.Equal(ip.AsSlice())
-	})
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -104,7 +103,7 @@ func run(ctx context.Context, q request) []Finding {
 		c.socket()
 		c.modules(ctx)
 		c.ports()
-		c.addresses(ctx, lookupHost)
+		c.addresses(ctx, thisNetwork())
 		c.codesDir()
 		c.restarts()
 		c.seal()
@@ -150,12 +149,12 @@ func (c *checker) configuration() bool {
 
 // describe says whose permissions the checks had.
 func describe(a service.Account) string {
-	text := fmt.Sprintf("%s (%s), with the groups %s", a.User, a.Why, strings.Join(a.GroupNames(), ", "))
+	text := fmt.Sprintf("%s (%s); groups: %s", a.User, a.Why, strings.Join(a.GroupNames(), ", "))
 	switch {
 	case a.UID == 0:
 		return text
 	case a.Unit == nil || len(a.Unit.Capabilities) == 0:
-		return text + " and no capabilities"
+		return text + "; no capabilities"
 	}
-	return text + " and " + strings.Join(slices.Sorted(slices.Values(a.Unit.Capabilities)), ", ")
+	return text + "; capabilities: " + strings.Join(a.Unit.Capabilities, ", ")
 }
