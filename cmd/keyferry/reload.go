@@ -83,7 +83,10 @@ func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
 	if err != nil {
 		return nil, err
 	}
-	return func() { d.node.Reporter().SetRecipients(recipients) }, cfg.CheckRecipientFiles()
+	if err = cfg.CheckRecipientFiles(); len(recipients) > cluster.MaxRecipients {
+		err = fmt.Errorf("there are %d [[notify]] sections, and a cluster serves %d at most", len(recipients), cluster.MaxRecipients)
+	}
+	return func() { d.node.Reporter().SetRecipients(recipients) }, err
 }
 
 // configure gives the parts their settings at the start.

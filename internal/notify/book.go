@@ -105,11 +105,7 @@ func (b *book) change(ctx context.Context, before cluster.Notices, edits func(*l
 	l := edit(before)
 	edits(l)
 	lost := l.tidy(now(), b.r.timing)
-	changes := l.changes(before)
-	if len(changes) == 0 {
-		return true
-	}
-	if err := b.keeper.write(ctx, changes); err != nil {
+	if err := b.keeper.write(ctx, l.changes(before)); err != nil {
 		b.r.log.Warn("notifications cannot be recorded", "error", err)
 		return false
 	}

@@ -25,7 +25,7 @@ type duty int
 
 const (
 	idle      duty = iota
-	finish         // follow the notices in it to their end
+	finish         // follow what it has reported to its end
 	reportOwn      // begin notices for the node's own problems
 	reportAll
 )
@@ -86,6 +86,9 @@ func (k ownKeeper) duty(s Standing) duty {
 
 // write goes on in memory if the disk fails: that may be the very problem to report.
 func (k ownKeeper) write(_ context.Context, changes []*cluster.RecordNotices) (err error) {
+	if len(changes) == 0 {
+		return nil
+	}
 	l := k.read()
 	for _, c := range changes {
 		if l, err = l.With(c); err != nil {

@@ -94,7 +94,7 @@ type observation struct {
 	found   []Finding           // the most urgent first
 	over    map[string]bool     // by ID
 	gone    func(node string) bool
-	admits  func(Finding) bool // whether a notice for it may begin in this ledger
+	admits  func(Finding) bool // whether a notice for it may begin, or be raised, in this ledger
 }
 
 // meet brings the recipients up to date. A node that has not answered keeps those it had: they are owed messages all the same.
@@ -140,7 +140,7 @@ func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (ne
 	for _, f := range o.found {
 		n, known := open[f.ID]
 		switch {
-		case o.gone(f.Node), !known && !o.admits(f):
+		case o.gone(f.Node), !n.Raised && !o.admits(f):
 			continue
 		case !known && len(open) >= room(f.Severity):
 			left++

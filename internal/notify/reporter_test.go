@@ -213,6 +213,36 @@ func TestLostMajority(t *testing.T) {
 	})
 }
 
+// After a power cut each node is alone for a while. What it has begun to hold then is for the cluster to report.
+func TestShortLossOfMajority(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.kill("node1")
+		w.kill("node2")
+		w.begin("a", "node3", "bad")
+		time.Sleep(minute)
+		w.start("node1")
+		w.after(long, "ops", "+a")
+	})
+}
+
+// One refused write does not make the leader keep two ledgers.
+func TestOneFailedWrite(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		time.Sleep(minute)
+		w.set(func() { w.full = true })
+		w.begin("a", "", "bad")
+		time.Sleep(15 * time.Second)
+		w.end("a")
+		w.set(func() { w.full = false })
+		time.Sleep(long)
+		if own := w.nodes["node1"].process.reporter.ownLedger(); len(own.Recipients) > 0 {
+			t.Errorf("%+v", own)
+		}
+	})
+}
+
 func TestSealedAfterAPowerCut(t *testing.T) {
 	play(t, 3, func(w *world) {
 		w.add(ops, "node2")
