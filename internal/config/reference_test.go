@@ -76,7 +76,7 @@ const referenceHead = `# Settings and ports
 
 <!-- written by make docs, from the tags in internal/config -->
 
-The daemon reads ~/etc/keyferry/keyferry.toml~, or the file named with ~--config~. The file is in [TOML](https://toml.io), and an unknown setting is an error. Only a ~[[module]]~ is required; ~keyferry configure~ writes it. After a change, run ~keyferry serve --check~. The column "applied by" says whether ~systemctl reload keyferry~ is enough.
+The daemon reads ~/etc/keyferry/keyferry.toml~, or the file named with ~--config~. The file is in [TOML](https://toml.io), and an unknown setting is an error. Only a ~[[module]]~ is required; ~keyferry configure~ writes it. After a change, run ~keyferry serve --check~. The column "applied by" says whether [a reload](guides/reload.md) is enough.
 
 Settings that all nodes share are [in the cluster](guides/cluster-settings.md), not in this file.
 
