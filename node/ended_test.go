@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/membernote"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -62,7 +63,11 @@ func TestIdentityEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.node.Close()
-	b = joinAnew(t, a, open(t, b.node.cfg))
+	left := open(t, b.node.cfg)
+	if note, err := membernote.Read(left.cfg.Dir); err != nil || note.Name != "" {
+		t.Errorf("a node that has left is still bound to its name: %+v, %v", note, err)
+	}
+	b = joinAnew(t, a, left)
 	waitFor(t, a, "only-there", "node2", coverage.Present)
 	if !isOpenHere(t, b, "payments") {
 		t.Error("the slot of node2 is closed")

@@ -2,6 +2,7 @@ package configure
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -147,6 +148,20 @@ func TestFileKeepsOwnerModeAndLink(t *testing.T) {
 	}
 	if left, _ := filepath.Glob(n.dir + "/.*"); left != nil {
 		t.Errorf("left behind: %v", left)
+	}
+}
+
+func TestFileKeepsACL(t *testing.T) {
+	const name = "system.posix_acl_access"
+	acl, _ := hex.DecodeString("02000000" + "01000600ffffffff" + "02000400d2040000" + "04000000ffffffff" + "10000400ffffffff" + "20000000ffffffff") // user 1234 may read
+	n := newNode(t)
+	if err := syscall.Setxattr(n.path, name, acl, 0); err != nil {
+		t.Skipf("the file system has no access control lists: %v", err)
+	}
+	n.apply(Choice{Module: n.one, Name: "node1", Host: "node1.example"}, "one")
+	got := make([]byte, len(acl))
+	if _, err := syscall.Getxattr(n.path, name, got); err != nil || !bytes.Equal(got, acl) {
+		t.Errorf("%x, %v", got, err)
 	}
 }
 
