@@ -199,7 +199,8 @@ var writing = map[string]string{
 	"cmd/keyferry run":         "the demo",
 	"cmd/keyferry writeReady":  "the demo",
 
-	"internal/testreport run": "make test",
+	"internal/testreport run":  "make test",
+	"internal/packaging write": "make deb",
 }
 
 // TestEveryWriteIsKnown finds functions that write files and are not in the list: they may need a row in the table.

@@ -67,7 +67,9 @@ func TestDemoFromThePackage(t *testing.T) {
 	// An upgrade replaces the file of a daemon that keeps running. Its workers must not come from the new file.
 	run(t, ".", "cp", "/bin/false", path+".new")
 	must(t, os.Rename(path+".new", path))
-	workers := func() string { return run(t, ".", "sh", "-c", fmt.Sprintf("cat /proc/%d/task/*/children", node.PID)) }
+	workers := func() string { // a thread may end while they are listed
+		return run(t, ".", "sh", "-c", fmt.Sprintf("cat /proc/%d/task/*/children 2>/dev/null || true", node.PID))
+	}
 	before := workers()
 	pid, err := strconv.Atoi(before)
 	must(t, err)
