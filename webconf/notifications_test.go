@@ -43,7 +43,7 @@ func TestNotificationsByPages(t *testing.T) {
 	})
 	eventually(t, "node1 knows the recipients of node2", func() bool { return strings.Contains(b.get("/notifications").body, "ops@example.org") })
 	b.get("/notifications").wants(t, http.StatusOK, "Nothing delivered yet")
-	b.post("/notifications/test", "recipient", "ops").wants(t, http.StatusOK, "ops has accepted the test message from node2")
+	b.post("/notifications/test", "recipient", "ops").wants(t, http.StatusOK, "to ops from node2. Its server has accepted")
 	if m := <-got; !m.Test || m.Sender != "node2" || m.Cluster != "ca-prod" {
 		t.Errorf("%+v", m)
 	}

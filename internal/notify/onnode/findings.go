@@ -83,6 +83,9 @@ func requests(v *situation.Situation, console string) (list []notify.Finding) {
 // describe words a notice by its kind alone.
 func describe(n cluster.Notice, console string) notify.Wording {
 	w := notify.Wording{Text: situation.KindOf(n.Kind).Sentence(n.Node, n.Subject), Remedy: details}
+	if n.Kind == notify.KindApproval && !n.Ended.IsZero() {
+		w.Text = "Request " + n.Subject + " no longer waits for approval."
+	}
 	switch {
 	case console == "":
 	case n.Kind == notify.KindApproval:
