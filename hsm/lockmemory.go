@@ -11,19 +11,25 @@ import (
 
 // LockMemory keeps what is in this process's memory, codes among it, out of the swap. The error says why it cannot.
 func LockMemory() error {
-	if !mayLock() {
-		return errors.New("it may lock only a part of its memory: set LimitMEMLOCK=infinity in its systemd unit, or \"ulimit -l unlimited\" before it is started")
+	unlimited := liftLimit()
+	if !unlimited && !mayIgnoreLimit() {
+		return errors.New("it may lock only a part of its memory: " + liftAdvice)
 	}
 	// Pages are locked as they come into use: Go reserves far more than it needs.
 	if err := unix.Mlockall(unix.MCL_CURRENT | unix.MCL_FUTURE | unix.MCL_ONFAULT); err != nil {
 		return fmt.Errorf("mlockall: %w", err)
 	}
+	if !unlimited && os.Geteuid() != 0 {
+		return errors.New("its HSM workers do not inherit CAP_IPC_LOCK: " + liftAdvice)
+	}
 	return nil
 }
 
-// mayLock reports whether all memory can be locked, whatever comes later. Under a limit the process would end when it reaches
+const liftAdvice = `set LimitMEMLOCK=infinity in its systemd unit, or "ulimit -l unlimited" before it is started`
+
+// liftLimit reports whether all memory can be locked, whatever comes later. Under a limit the process would end when it reaches
 // that.
-func mayLock() bool {
+func liftLimit() bool {
 	var lim unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_MEMLOCK, &lim); err != nil {
 		return false
@@ -32,11 +38,13 @@ func mayLock() bool {
 		return true
 	}
 	lim.Cur = lim.Max
-	if lim.Max == unix.RLIM_INFINITY && unix.Setrlimit(unix.RLIMIT_MEMLOCK, &lim) == nil {
-		return true
-	}
+	return lim.Max == unix.RLIM_INFINITY && unix.Setrlimit(unix.RLIMIT_MEMLOCK, &lim) == nil
+}
+
+// mayIgnoreLimit reports whether this process has CAP_IPC_LOCK.
+func mayIgnoreLimit() bool {
 	head, data := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
-	return unix.Capget(&head, &data[0]) == nil && data[0].Effective&(1<<unix.CAP_IPC_LOCK) != 0 // for which no limit holds
+	return unix.Capget(&head, &data[0]) == nil && data[0].Effective&(1<<unix.CAP_IPC_LOCK) != 0
 }
 
 // Swaps reports whether this machine has swap.
