@@ -4,13 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+	godbus "github.com/godbus/dbus/v5"
 )
 
 // unitPoll is how often the state of a unit that is just starting is looked at.
 const unitPoll = 100 * time.Millisecond
+
+// denials are the errors of a restart that polkit has not allowed.
+var denials = []string{"org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.InteractiveAuthorizationRequired"}
 
 // restartUnit restarts a systemd unit and waits until it is up. It speaks to systemd over the system bus, so
 // that no other program is run, and systemd (by polkit) decides whether that is permitted.
@@ -22,6 +27,9 @@ func restartUnit(ctx context.Context, unit string) error {
 	defer conn.Close()
 	result := make(chan string, 1)
 	if _, err := conn.RestartUnitContext(ctx, unit, "replace", result); err != nil {
+		if e, ok := errors.AsType[godbus.Error](err); ok && slices.Contains(denials, e.Name) {
+			return fmt.Errorf("systemd does not restart unit %s: %w; install polkitd, and allow the restart with the rule in the guide applications.md", unit, err)
+		}
 		return fmt.Errorf("systemd does not restart unit %s: %w", unit, err)
 	}
 	select {

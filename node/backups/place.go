@@ -116,7 +116,7 @@ func secretFile(setting, path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is a directory: set %s to a file", path, setting)
 	}
 	if !acl.Private(f, info.Mode()) {
-		return nil, fmt.Errorf("other users can read %s: run \"chmod 600 %[1]s\"", path)
+		return nil, fmt.Errorf("other users can read %s: give it to the user of the daemon, and run \"chmod 600 %[1]s\"", path)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, 64<<10))
 	if err == nil && len(b) == 0 {
