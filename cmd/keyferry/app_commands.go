@@ -146,7 +146,7 @@ How it gets the codes of its open slots:
 --manual-codes also delivers codes of manual and shared slots, from activation until the slot is
 closed or Keyferry restarts. The application can then use the slot without the people who have
 the code.`,
-		Example: `  keyferry apps add nginx --slot web --command restart-nginx --codes file --owner www-data
+		Example: `  keyferry apps add nginx --slot web --unit nginx.service --codes file --owner www-data
   keyferry apps add ejbca --slot ManagementCA,IssuingCA --unit wildfly.service --after database`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
