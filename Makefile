@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-to
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -128,6 +128,19 @@ upgrade-test: deps-test ## upgrade three real nodes from the program of commit O
 	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old
 	cd bin/old && $(GO) build -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry && rm -rf ../old
 	KEYFERRY_OLD=$(CURDIR)/bin/keyferry-old $(GO) test -run '^TestUpgrade$$' -count=1 -v -timeout 20m ./cmd/keyferry
+
+# The roots are built once, from Debian's mirror. Remove them to get current ones.
+DEBIAN ?= bookworm trixie
+ROOTS  ?= bin/roots
+test-install: deb bin/keyferry-b7f3075 ## the package under a real systemd, on clean machines of each DEBIAN; needs root or sudo; KEEP=1 keeps them running
+	@.ci/install systemd-container mmdebstrap debian-archive-keyring iproute2 procps
+	for suite in $(DEBIAN); do \
+		$$([ $$(id -u) = 0 ] || echo sudo) packaging/installtest/run $(if $(KEEP),--keep) dist/keyferry_*.deb bin/keyferry-b7f3075 $(ROOTS) $$suite || exit; \
+	done
+
+bin/keyferry-b7f3075:
+	rm -rf bin/old && mkdir -p bin/old && git archive b7f3075 | tar -x -C bin/old
+	cd bin/old && $(GO) build -buildvcs=false -ldflags "-X main.built=b7f3075" -o ../../$@ ./cmd/keyferry && rm -rf ../old
 
 crash: deps-test ## every fault at every write of a node (docs/writes.md): some 160, in 10 minutes. PLACE tries one place only
 	KEYFERRY_WRITES=$(or $(PLACE),all) $(GO) test -run '^TestWrites$$' -v -timeout 2h ./cmd/keyferry

@@ -103,6 +103,7 @@ func TestShellcheck(t *testing.T) {
 	}
 	scripts, err := filepath.Glob("packaging/debian/*")
 	must(t, err)
+	scripts = append(scripts, "packaging/installtest/run", "packaging/installtest/machines.sh", "packaging/installtest/steps.sh")
 	run(t, ".", "shellcheck", append(scripts, "packaging/version", "internal/packaging/testdata/dpkg.sh")...)
 }
 
