@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -27,6 +28,9 @@ the settings that need a restart. A wrong file changes nothing.
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			r, err := post[node.Reloaded](c.Context(), a.client(), "/reload", nil)
+			if e, ok := errors.AsType[*apiError](err); ok && e.Code == "not_found" {
+				return errors.New(`the running daemon is an older version, which cannot reload: restart it instead. "keyferry forecast" shows what that closes`)
+			}
 			return a.show(r, err, func(row func(...any)) { row(reloadWords(r)) })
 		},
 	})

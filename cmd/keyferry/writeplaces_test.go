@@ -193,6 +193,7 @@ var writing = map[string]string{
 	"identity PutRequest":        "as above",
 	"identity WriteCertificates": "as above",
 	"cmd/keyferry writeWhole":    "as above",
+	"cmd/keyferry writeBundle":   "as above",
 
 	"cmd/keyferry loadSecrets": "the demo",
 	"cmd/keyferry prepareNode": "the demo",
@@ -229,7 +230,7 @@ func TestEveryWriteIsKnown(t *testing.T) {
 					continue
 				}
 				ast.Inspect(f, func(n ast.Node) bool {
-					if c, ok := n.(*ast.CallExpr); ok && calls.MatchString(types.ExprString(c.Fun)) {
+					if c, ok := n.(*ast.CallExpr); ok && calls.MatchString(types.ExprString(c.Fun)) && !strings.Contains(types.ExprString(c), "O_RDONLY") {
 						found[dir+" "+f.Name.Name] = true
 					}
 					return true

@@ -18,7 +18,8 @@ import (
 	"time"
 )
 
-const maintainer = "Keyferry maintainers <keyferry@users.noreply.github.com>"
+// maintainer has a reserved domain (RFC 2606): Debian requires an address, and the project has no mailbox.
+const maintainer = "Keyferry maintainers <maintainers@keyferry.invalid>"
 
 func main() {
 	if len(os.Args) != 3 {
