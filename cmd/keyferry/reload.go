@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"time"
 
@@ -64,7 +63,7 @@ func (d *daemon) parts() []part {
 }
 
 func (d *daemon) prepareLog(cfg config.File) (func(), error) {
-	level, err := logLevel(cfg.LogLevel)
+	level, err := cfg.Level()
 	return func() { d.level.Set(level) }, err
 }
 
@@ -152,12 +151,4 @@ func (d *daemon) reload(ctx context.Context, actor cluster.Actor) (config.Change
 		d.cfg = next
 		return nil
 	})
-}
-
-func logLevel(name string) (slog.Level, error) {
-	var l slog.Level
-	if l.UnmarshalText([]byte(cmp.Or(name, "info"))) != nil {
-		return l, fmt.Errorf("log_level must be debug, info, warn or error, not %q", name)
-	}
-	return l, nil
 }

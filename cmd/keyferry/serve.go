@@ -74,7 +74,7 @@ func serve(ctx context.Context, path string, logTo io.Writer, tests ...func(*nod
 	if err != nil {
 		return err
 	}
-	level, err := logLevel(cfg.LogLevel)
+	level, err := cfg.Level()
 	if err != nil {
 		return err
 	}

@@ -142,8 +142,8 @@ func (c *File) check() error {
 	if err := c.WebConf.check(); err != nil {
 		return err
 	}
-	if c.LogLevel != "" && new(slog.Level).UnmarshalText([]byte(c.LogLevel)) != nil {
-		return fmt.Errorf("log_level must be debug, info, warn or error, not %q", c.LogLevel)
+	if _, err := c.Level(); err != nil {
+		return err
 	}
 	seen := map[string]bool{}
 	for _, m := range c.Modules {
@@ -175,6 +175,14 @@ func (c *File) check() error {
 		return fmt.Errorf("admin_module %q is not one of the modules", c.AdminModule)
 	}
 	return nil
+}
+
+// Level is the least level that is logged.
+func (c *File) Level() (l slog.Level, err error) {
+	if l.UnmarshalText([]byte(cmp.Or(c.LogLevel, "info"))) != nil {
+		return l, fmt.Errorf("log_level must be debug, info, warn or error, not %q", c.LogLevel)
+	}
+	return l, nil
 }
 
 // clockLimit is 0 where the file says nothing. Beyond five minutes packages are refused anyway.
