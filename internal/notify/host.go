@@ -110,6 +110,7 @@ type Outlet struct {
 	Delivered time.Time `json:"delivered,omitzero"`
 	Failed    time.Time `json:"failed,omitzero"` // zero if the last attempt succeeded
 	Error     string    `json:"error,omitempty"`
+	Partial   bool      `json:"partial,omitempty"` // the last attempt has reached only some addresses
 }
 
 // A Parcel has messages for one recipient.

@@ -38,3 +38,9 @@ type Recipient struct {
 	// Send returns nil only if the receiver has accepted all messages. Its errors contain no secrets.
 	Send func(ctx context.Context, messages []Message) error
 }
+
+// Partial is the error of a Send that has reached some addresses, while the others were refused permanently. The messages count as
+// delivered: trying again would repeat them for the working addresses, and hold up newer ones.
+type Partial struct{ Err error }
+
+func (p Partial) Error() string { return p.Err.Error() }

@@ -45,7 +45,7 @@ type NoticeView struct {
 
 // Fails reports whether the recipient cannot be reached: its last attempt has failed, or no node that has it answers.
 func (v RecipientView) Fails() bool {
-	return v.Failures > 0 || len(v.Outlets) == 0 || slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Failed.After(v.Delivered) })
+	return v.Failures > 0 || len(v.Outlets) == 0 || slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Partial || o.Failed.After(v.Delivered) })
 }
 
 // State says how far a notice has come.

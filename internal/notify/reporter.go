@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -44,7 +45,7 @@ func (r *Reporter) SetRecipients(list []Recipient) {
 	for _, to := range list {
 		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals, KeyLabels: to.KeyLabels, Repeat: to.Repeat}
 		if i := slices.IndexFunc(before, out.same); i >= 0 {
-			out.Delivered, out.Failed, out.Error = before[i].Delivered, before[i].Failed, before[i].Error
+			out.Delivered, out.Failed, out.Error, out.Partial = before[i].Delivered, before[i].Failed, before[i].Error, before[i].Partial
 		}
 		r.outlets = append(r.outlets, out)
 	}
@@ -141,12 +142,16 @@ func (r *Reporter) Send(ctx context.Context, p Parcel) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTime)
 	defer cancel()
 	err := recipients[i].Send(ctx, messages)
-	r.sent(outlets[i], err)
+	_, partial := errors.AsType[Partial](err)
+	r.sent(outlets[i], err, partial)
+	if partial && !messages[0].Test {
+		return nil
+	}
 	return err
 }
 
 // sent keeps the result of an attempt, unless a reload has replaced the recipient meanwhile.
-func (r *Reporter) sent(to Outlet, err error) {
+func (r *Reporter) sent(to Outlet, err error, partial bool) {
 	if err != nil {
 		r.log.Warn("a notification was not delivered", "recipient", to.Name, "error", err)
 	}
@@ -156,9 +161,9 @@ func (r *Reporter) sent(to Outlet, err error) {
 	switch {
 	case i < 0:
 	case err != nil:
-		r.outlets[i].Failed, r.outlets[i].Error = now(), err.Error()
+		r.outlets[i].Failed, r.outlets[i].Error, r.outlets[i].Partial = now(), err.Error(), partial
 	default:
-		r.outlets[i].Delivered, r.outlets[i].Failed, r.outlets[i].Error = now(), time.Time{}, ""
+		r.outlets[i].Delivered, r.outlets[i].Failed, r.outlets[i].Error, r.outlets[i].Partial = now(), time.Time{}, "", false
 	}
 }
 

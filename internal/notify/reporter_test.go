@@ -54,6 +54,19 @@ func TestCrashBeforeTheDeliveryIsRecorded(t *testing.T) {
 	})
 }
 
+func TestOneAddressIsRefused(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(Recipient{Name: "ops", Severity: "warn", Where: partlyRefused})
+		w.begin("a", "node3", "bad")
+		w.after(long, "ops", "+a")
+		r := w.nodes["node1"].process.reporter
+		views := r.Overview(w.t.Context()).Recipients
+		if len(views) != 1 || !views[0].Fails() || views[0].Waiting > 0 {
+			t.Errorf("the refusal is not shown, or the message still waits: %+v", views)
+		}
+	})
+}
+
 func TestOutOfSightIsNotOver(t *testing.T) {
 	play(t, 3, func(w *world) {
 		w.add(ops)

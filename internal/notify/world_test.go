@@ -143,11 +143,20 @@ func (w *world) kill(name string) {
 	})
 }
 
+// partlyRefused is the address list of a recipient that gets its messages at some addresses only.
+const partlyRefused = "left, pki"
+
 // add gives nodes a recipient; without names, all of them.
 func (w *world) add(r Recipient, nodes ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r.Send = func(ctx context.Context, messages []Message) error { return w.receive(ctx, r.Name, messages) }
+	r.Send = func(ctx context.Context, messages []Message) error {
+		err := w.receive(ctx, r.Name, messages)
+		if err == nil && r.Where == partlyRefused {
+			return Partial{errors.New("one address is unknown")}
+		}
+		return err
+	}
 	for name, m := range w.nodes {
 		if len(nodes) == 0 || slices.Contains(nodes, name) {
 			if m.recipients = append(m.recipients, r); m.process != nil {

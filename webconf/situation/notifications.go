@@ -11,8 +11,11 @@ import (
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
+const addressRefused = "address_refused"
+
 var (
 	recipientFails  = define(Kind{Code: notify.KindRecipient, Says: "Notifications to {subject} cannot be delivered.", Plain: true})
+	_               = define(Kind{Code: addressRefused, Says: "The mail server refuses an address of the recipient {subject}.", Plain: true, Local: true, visible: mailTried})
 	approvalWaiting = define(Kind{Code: notify.KindApproval, Says: "Request {subject} waits for approval."})
 	nodeSealed      = define(Kind{Code: "node_sealed", Says: "Node {node} is sealed.", Plain: true, Local: true})
 )
@@ -38,7 +41,21 @@ func (v *Situation) recipientProblems() (list []Problem) {
 		list = append(list, Problem{recipientFails.of("", r.Name), Bad, fmt.Sprintf("Notifications to %s cannot be delivered: %s failed.", r.Name, words.Plural(r.Failures, "attempt")),
 			"Keyferry keeps the messages and tries again. The Notifications page shows the cause.", paths.Notifications, "Show notifications"})
 	}
+	for _, o := range v.Outlets {
+		if o.Partial {
+			list = append(list, Problem{refusalAt(o), Warn, fmt.Sprintf("The mail server refuses an address of the recipient %s on %s.", o.Name, o.Node),
+				"The other addresses get the messages. The Notifications page shows which is refused. Correct or remove it, and send a test message.", paths.Notifications, "Show notifications"})
+		}
+	}
 	return list
+}
+
+// refusalAt finds its kind by the code, because the kind's variable depends on this function.
+func refusalAt(o notify.Outlet) Identity { return kinds[addressRefused].of(o.Node, o.Name, o.Where) }
+
+// mailTried reports whether a refusal of these addresses would be known. After a restart it is not, until a mail was accepted.
+func mailTried(v *Situation, id Identity) bool {
+	return !slices.ContainsFunc(v.Outlets, func(o notify.Outlet) bool { return o.Delivered.IsZero() && refusalAt(o).ID == id.ID })
 }
 
 // Sealed is the one problem of a sealed node, which has no Situation.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -64,6 +65,7 @@ type Situation struct {
 	CAs      []issuing.CA      // keys on this node with a valid CA certificate
 
 	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
+	Outlets []notify.Outlet           // the recipients of this node
 
 	backedUp *backedUpCache // nil: see BackedUp
 	keyless  bool           // see LookHere
@@ -104,6 +106,9 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 		v.Console = s.Console.Status()
 	}
 	v.Reloaded = m.Node().LastReload()
+	if r := m.Node().Reporter(); r != nil {
+		v.Outlets = r.Outlets()
+	}
 	v.AppHolds = map[string]map[string]apps.Hold{}
 	for name, a := range v.State.Apps {
 		v.AppHolds[name] = m.Apps.Holds(name)

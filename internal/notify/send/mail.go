@@ -26,7 +26,7 @@ type mailer struct {
 	from *mail.Address
 	to   []*mail.Address
 
-	// While one address is refused, the messages are tried again and again. The others must get them only once.
+	// While one address is refused temporarily, the messages are tried again and again. The others must get them only once.
 	mu       sync.Mutex
 	accepted map[delivery]time.Time
 }
@@ -98,18 +98,28 @@ func (m *mailer) send(ctx context.Context, messages []notify.Message) error {
 		return nil
 	}
 	var failures []string
+	missed, permanent := 0, true
 	for _, mailing := range m.outstanding(messages) {
 		reached, err := m.transmit(ctx, mailing.to, m.letter(mailing.messages))
 		m.remember(reached, mailing.messages)
-		if err != nil && !slices.Contains(failures, err.Error()) {
+		if err == nil {
+			continue
+		}
+		refused, _ := errors.AsType[addressesRefused](err)
+		missed, permanent = missed+len(mailing.to)-len(reached), permanent && refused.permanent
+		if !slices.Contains(failures, err.Error()) {
 			failures = append(failures, err.Error())
 		}
 	}
+	var err error
 	if failures != nil {
-		return errors.New(strings.Join(failures, "; "))
+		if err = errors.New(strings.Join(failures, "; ")); !permanent || missed == len(m.to) {
+			return err
+		}
+		err = notify.Partial{Err: err}
 	}
 	m.forget(messages)
-	return nil
+	return err
 }
 
 // outstanding is one mailing, unless an earlier attempt reached only some addresses.

@@ -208,12 +208,27 @@ func (s *mailServer) testNames(t *testing.T) {
 func (s *mailServer) testRefusals(t *testing.T) {
 	r := recipient(t, s.target("left@example.com", "pki@example.com"))
 	refuse := filepath.Join(s.dir, "left@example.com")
-	if err := os.WriteFile(refuse, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	const says = "refused left@example.com: 550 5.1.1 User unknown"
 	first, both := []notify.Message{closedSlot}, []notify.Message{closedSlot, saying("Another problem.")}
-	expect(t, r.Send(t.Context(), first), says)
+	partial := func(r notify.Recipient, reply string) bool {
+		if err := os.WriteFile(refuse, []byte(reply), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		err := r.Send(t.Context(), first)
+		expect(t, err, "refused left@example.com: "+reply)
+		_, is := errors.AsType[notify.Partial](err)
+		return is
+	}
+	if partial(recipient(t, s.target("left@example.com")), "550 5.1.1 User unknown") {
+		t.Error("a mail that reached nobody counts as delivered")
+	}
+	if !partial(r, "550 5.1.1 User unknown") {
+		t.Error("a permanent refusal of one address is tried again")
+	}
+	s.take(t, 1)
+	const says = "452 4.2.2 Mailbox full"
+	if partial(r, says) {
+		t.Error("a temporary refusal is not tried again")
+	}
 	if m := s.take(t, 1)[0]; !slices.Equal(m.To, []string{"pki@example.com"}) {
 		t.Errorf("the mail went to %v", m.To)
 	}

@@ -165,15 +165,24 @@ func (s *session) logIn() error {
 	return s.failed("the login", err)
 }
 
+// addressesRefused is the error of a mail that has reached all other addresses.
+type addressesRefused struct {
+	reasons   string
+	permanent bool
+}
+
+func (e addressesRefused) Error() string { return e.reasons }
+
 func (s *session) submit(to []string, letter *gomail.Msg) ([]string, error) {
 	if err := s.client.Mail(envelope(s.from.Address)); err != nil {
 		return nil, s.failed("the sender "+s.from.Address, err)
 	}
 	var reached, refusals []string
+	permanent := true
 	for _, address := range to {
 		err := s.client.Rcpt(envelope(address))
-		if _, refused := errors.AsType[*textproto.Error](err); refused {
-			refusals = append(refusals, s.failed(address, err).Error())
+		if reply, refused := errors.AsType[*textproto.Error](err); refused {
+			refusals, permanent = append(refusals, s.failed(address, err).Error()), permanent && reply.Code >= 500
 		} else if err != nil {
 			return nil, s.failed(address, err)
 		} else {
@@ -186,7 +195,7 @@ func (s *session) submit(to []string, letter *gomail.Msg) ([]string, error) {
 		}
 	}
 	if refusals != nil {
-		return reached, errors.New(strings.Join(refusals, "; "))
+		return reached, addressesRefused{strings.Join(refusals, "; "), permanent}
 	}
 	return reached, nil
 }

@@ -30,7 +30,7 @@ def authenticate(server, session, envelope, mechanism, data):
 class Handler:
     async def handle_RCPT(self, server, session, envelope, address, options):
         if (directory / address).exists():
-            return "550 5.1.1 User unknown"
+            return (directory / address).read_text()
         envelope.rcpt_tos.append(address)
         return "250 OK"
 
