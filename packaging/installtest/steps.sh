@@ -413,7 +413,7 @@ move_a_node_of_b7f3075() {
 	on node4 'adduser keyferry softhsm; chown -R keyferry: /var/lib/softhsm/tokens/*'
 	on node4 'keyferry serve --check; systemctl enable --now keyferry'
 	await slot_is node4 old active
-	await expect "${key:?}" on node4 'keyferry keys -o json'
+	await expect "${key:?}" on node4 'keyferry keys show old root'
 	on node4 'keyferry keys certify old root --name Moved'
 	await on node4 'runuser -u nobody -- test -r /run/keyferry/codes/app/old'
 	console_answers node4 node4
