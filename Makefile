@@ -134,7 +134,8 @@ DEBIAN ?= bookworm trixie
 ROOTS  ?= bin/roots
 test-install: deb bin/keyferry-b7f3075 ## the package under a real systemd, on clean machines of each DEBIAN; needs root or sudo; KEEP=1 keeps them running
 	@.ci/install systemd-container mmdebstrap debian-archive-keyring iproute2 procps
-	for suite in $(DEBIAN); do \
+	@mkdir -p $(ROOTS)
+	@for suite in $(DEBIAN); do \
 		$$([ $$(id -u) = 0 ] || echo sudo) packaging/installtest/run $(if $(KEEP),--keep) dist/keyferry_*.deb bin/keyferry-b7f3075 $(ROOTS) $$suite || exit; \
 	done
 
