@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/keyferry/keyferry/identity"
 )
 
 // Metrics is where a Prometheus may ask. The answers name nodes and slots, so they leave this machine only by TLS
@@ -40,6 +42,9 @@ func (c *Metrics) Local() bool {
 // Token is read at each request, so that it can be replaced without a restart, and a wrong one keeps no node from starting.
 func (c *Metrics) Token() (string, error) {
 	b, err := os.ReadFile(c.TokenFile)
+	if err == nil {
+		b, err = identity.Text(b)
+	}
 	if err != nil {
 		return "", fmt.Errorf("metrics.token_file: %w", err)
 	}

@@ -6,9 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
+	"time"
 
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -30,14 +33,16 @@ func pathIn(dataDir string) string { return filepath.Join(dataDir, "member.json"
 // Read returns the note in a data directory, or the zero Note if there is none.
 func Read(dataDir string) (Note, error) {
 	var n Note
-	b, err := os.ReadFile(pathIn(dataDir))
+	f, err := os.OpenFile(pathIn(dataDir), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0) // root reads what the daemon's user can replace
 	if errors.Is(err, fs.ErrNotExist) {
 		return n, nil
 	}
 	if err != nil {
 		return n, err
 	}
-	if err := json.Unmarshal(b, &n); err != nil {
+	defer f.Close()
+	f.SetReadDeadline(time.Now().Add(time.Second)) // has an effect only on a named pipe
+	if err := json.NewDecoder(io.LimitReader(f, 64<<10)).Decode(&n); err != nil {
 		return Note{}, fmt.Errorf("%s is damaged: %w", pathIn(dataDir), err)
 	}
 	return n, nil

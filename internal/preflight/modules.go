@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -109,6 +110,10 @@ func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 		path := filepath.Join(dir, token.Name())
 		closed := firstClosed(path)
 		if closed == "" {
+			continue
+		}
+		if token.Type()&fs.ModeSymlink != 0 { // the daemon's user may have created it, and it can lead anywhere
+			c.add(subject, Warning, fmt.Sprintf("%s is a link to something that user %s cannot read and write", path, c.Account.User), "remove the link, or check where it leads")
 			continue
 		}
 		// The directory may be shared with programs of other users.

@@ -104,9 +104,9 @@ func (a Account) Environment() []string {
 	return slices.Concat([]string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, own, a.Unit.Env)
 }
 
-// Credentials start a process as the account. Only root can use them.
+// Credentials start a process as the account, without the terminal of the caller. Only root can use them.
 func (a Account) Credentials() *syscall.SysProcAttr {
-	attr := &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: a.UID, Gid: a.GID, Groups: a.Groups}}
+	attr := &syscall.SysProcAttr{Setsid: true, Credential: &syscall.Credential{Uid: a.UID, Gid: a.GID, Groups: a.Groups}}
 	if a.Unit != nil {
 		for _, name := range a.Unit.Capabilities {
 			attr.AmbientCaps = append(attr.AmbientCaps, capabilities[name])
