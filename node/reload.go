@@ -13,10 +13,11 @@ import (
 
 // Reloaded is the result of reading the configuration file again.
 type Reloaded struct {
-	Time    time.Time `json:"time"`
-	Applied []string  `json:"applied"`         // settings that have changed
-	Restart []string  `json:"restart"`         // settings that differ in the file, and keep their values until the daemon restarts
-	Error   string    `json:"error,omitempty"` // why nothing was changed
+	Time     time.Time `json:"time"`
+	Applied  []string  `json:"applied"`            // settings that have changed
+	Restart  []string  `json:"restart"`            // settings that differ in the file, and keep their values until the daemon restarts
+	Unusable []string  `json:"unusable,omitempty"` // what is wrong with files that unchanged settings name
+	Error    string    `json:"error,omitempty"`    // why nothing was changed
 }
 
 // reloadable is what changes about a node's configuration while it runs.

@@ -26,6 +26,7 @@ type statusAnswer struct {
 	Cluster     clusterName         `json:"cluster,omitzero"`
 	WebConf     string              `json:"webconf,omitempty"`
 	Fingerprint string              `json:"fingerprint,omitempty"` // of the node's own certificate
+	Reloaded    node.Reloaded       `json:"last_reload,omitzero"`
 	Console     webcert.Status      `json:"console_certificate,omitzero"`
 	Removed     time.Time           `json:"removed,omitzero"` // since when the node knows that it was removed from the cluster
 	Left        *node.LeftBehind    `json:"left,omitempty"`   // how it was left behind, where that is why
@@ -73,7 +74,7 @@ type slotCount struct {
 func apiStatus(c *call) (statusAnswer, error) {
 	n := c.srv.node
 	a := statusAnswer{Node: n.Name(), Version: n.Version(), Uptime: n.Uptime().Round(time.Millisecond).Seconds(), Nodes: []nodeAnswer{}, Problems: []situation.Problem{}, Keys: coverage.Summary{Alone: []string{}}, Sealing: n.Sealing()}
-	a.Console = c.srv.certificate.Status()
+	a.Console, a.Reloaded = c.srv.certificate.Status(), n.LastReload()
 	if c.m == nil {
 		return a, nil
 	}

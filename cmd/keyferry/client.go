@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,9 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/config"
+	"github.com/spf13/cobra"
 )
 
 // A client speaks to a daemon over its Unix socket.
@@ -22,6 +26,14 @@ type client struct {
 }
 
 func (a *app) client() *client { return newClient(a.socket) }
+
+// socketOf returns the socket for a command that reads the daemon's configuration: the one that was asked for, or else that of cfg.
+func (a *app) socketOf(c *cobra.Command, cfg config.File) string {
+	if c.Flags().Changed("socket") || a.socket != config.DefaultSocket {
+		return a.socket
+	}
+	return cmp.Or(cfg.Socket, a.socket)
+}
 
 func newClient(socket string) *client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {

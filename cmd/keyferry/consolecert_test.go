@@ -129,8 +129,9 @@ func (n *companyNode) renewal() {
 	n.shell("cp second/privkey.pem console.key")
 	n.wait("the mismatch is a problem", func() bool { return strings.Contains(n.problems(), "does not belong") })
 	n.equal(n.shown(n.console, consoleHost, "root.crt"), n.fingerprint("first"))
-	if _, err := n.keyferry("", "reload"); err == nil || !strings.Contains(err.Error(), "does not belong") {
-		n.t.Errorf("reload with a wrong pair: %v", err)
+	n.change(func(c *config.File) { c.LogLevel = "debug" })
+	if out, err := n.keyferry("", "reload"); err == nil || !strings.Contains(err.Error(), "does not belong") || !strings.Contains(out, "Applied: log_level") {
+		n.t.Errorf("reload with a wrong pair: %v\n%s", err, out)
 	}
 	n.deploy("second")
 	n.must("", "reload")

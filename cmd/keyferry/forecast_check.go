@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"syscall"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/config"
@@ -30,14 +32,13 @@ type restartFacts struct {
 	jobs     []acts.Job
 }
 
-func (a *app) checkRestart(ctx context.Context, configPath string) error {
-	c := a.client()
+func (a *app) checkRestart(ctx context.Context, c *client, configPath string) error {
 	f, err := readRestartFacts(ctx, c)
 	if err != nil {
 		return err
 	}
 	objections := f.objections()
-	if err := sameConfiguration(configPath, c.socket, f.status.Node); err != nil {
+	if err := sameConfiguration(configPath, c.socket, f.status); err != nil {
 		objections = append(objections, acts.Line(err.Error()))
 	}
 	if len(objections) == 0 { // last, because each attempt logs in to a token
@@ -94,6 +95,9 @@ func (f restartFacts) objections() []string {
 	case s.Protector != cluster.ByFile:
 		object("The node has %s. Only a restart shows whether it still opens.", s.Where)
 	}
+	if e := f.status.Console.Refused; e != nil {
+		object("The console would show the node's own certificate: %v", e)
+	}
 	if !f.status.Member {
 		return list
 	}
@@ -124,14 +128,14 @@ func (f restartFacts) objections() []string {
 	return list
 }
 
-// sameConfiguration returns an error unless this program would start as the same node, with the file that the daemon started with.
-func sameConfiguration(path, socket, node string) error {
+// sameConfiguration returns an error unless this program would start as the same node, with a file that is in effect.
+func sameConfiguration(path, socket string, s status) error {
 	cfg, err := config.Read(path)
 	if err != nil {
 		return err
 	}
-	if cfg.Name != node {
-		return fmt.Errorf("%s is for the node %s, but the daemon is %s", path, cfg.Name, node)
+	if cfg.Name != s.Node {
+		return fmt.Errorf("%s is for the node %s, but the daemon is %s", path, cfg.Name, s.Node)
 	}
 	file, err := os.Stat(path)
 	if err != nil {
@@ -141,8 +145,12 @@ func sameConfiguration(path, socket, node string) error {
 	if err != nil {
 		return err
 	}
-	if file.ModTime().After(started.ModTime()) {
-		return fmt.Errorf("%s has changed since the daemon started", path)
+	read := started.ModTime()
+	if r := s.Reloaded; !r.Time.IsZero() && r.Error == "" && len(r.Restart) == 0 {
+		read = r.Time
+	}
+	if time.Unix(file.Sys().(*syscall.Stat_t).Ctim.Unix()).After(read) { // mv and cp -p keep the time of the last modification
+		return fmt.Errorf("%s has changes that the daemon has not applied", path)
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func TestRestartCheck(t *testing.T) {
 	}
 
 	modified(time.Now().Add(time.Second))
-	expect(3, "has changed since")
+	expect(3, "has not applied")
 	modified(time.Now().Add(-time.Hour))
 
 	n.must("a long code\n", "slots", "create", "root-ca", "--mode", "manual")

@@ -50,7 +50,8 @@ Exit status with --check:
 	show := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if check {
-			return a.checkRestart(c.Context(), configPath)
+			cfg, _ := config.Read(configPath) // an error is an objection
+			return a.checkRestart(c.Context(), newClient(a.socketOf(c, cfg)), configPath)
 		}
 		return show(c, args)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,7 +13,9 @@ import (
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 )
 
 func (a *app) reloadCommand() *cobra.Command {
@@ -26,11 +29,15 @@ the settings that need a restart. A wrong file changes nothing.
 "systemctl reload keyferry" and SIGHUP do the same, and write the result to the daemon's log.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			r, err := post[node.Reloaded](c.Context(), a.client(), "/reload", nil)
+			cfg, _ := config.Read(config.DefaultPath) // the daemon says what is wrong with its file
+			r, err := post[node.Reloaded](c.Context(), newClient(a.socketOf(c, cfg)), "/reload", nil)
 			if e, ok := errors.AsType[*apiError](err); ok && e.Code == "not_found" {
 				return errors.New(`the running daemon is an older version, which cannot reload: restart it instead. "keyferry forecast" shows what that closes`)
 			}
-			return a.show(r, err, func(row func(...any)) { row(reloadWords(r)) })
+			if err = a.show(r, err, func(row func(...any)) { row(reloadWords(r)) }); err == nil && len(r.Unusable) > 0 {
+				return errors.New("the configuration was reloaded, but files that it names cannot be used: " + strings.Join(r.Unusable, "; "))
+			}
+			return err
 		},
 	})
 }
@@ -47,18 +54,23 @@ func reloadWords(r node.Reloaded) string {
 	return cmp.Or(strings.Join(said, " "), "No setting has changed.")
 }
 
-// A part of the daemon takes settings in two steps, so that a wrong file changes nothing: it first does all that can fail, and commit
-// cannot fail. A reload is refused if any part returns an error. A start is not: it runs each commit that is not nil.
-type part func(config.File) (commit func(), err error)
+// A part of the daemon takes settings in two steps, so that a wrong file changes nothing: prepare does all that can fail, and commit
+// cannot fail. An error refuses a reload that changes the part's settings. Otherwise, and at a start, it holds up no other part:
+// commit runs unless it is nil.
+type part struct {
+	settings []string
+	prepare  func(config.File) (commit func(), err error)
+}
 
-// parts are those with settings that a reload applies. The listener for metrics is not among them: see Reload.
+// parts are those with settings that a reload applies. The listener for metrics is not among them: see reload.
 func (d *daemon) parts() []part {
 	return []part{
-		d.prepareLog,
-		d.prepareNode,
-		d.prepareRecipients,
-		d.prepareCertificate,
-		d.prepareProxies,
+		{[]string{"log_level"}, d.prepareLog},
+		{[]string{"backup"}, d.prepareNode},
+		{[]string{"metrics"}, prepareMetrics},
+		{[]string{"notify"}, d.prepareRecipients},
+		{[]string{"webconf.certificate", "webconf.key"}, d.prepareCertificate},
+		{[]string{"webconf.trusted_proxies"}, d.prepareProxies},
 	}
 }
 
@@ -67,8 +79,42 @@ func (d *daemon) prepareLog(cfg config.File) (func(), error) {
 	return func() { d.level.Set(level) }, err
 }
 
+// prepareNode checks only new destinations. One that has failed before is a problem already, and its disk may hang.
 func (d *daemon) prepareNode(cfg config.File) (func(), error) {
+	for _, b := range cfg.Backups {
+		if slices.Contains(d.cfg.Backups, b) {
+			continue
+		}
+		if err := checkDestination(backups.Target(b)); err != nil {
+			return nil, fmt.Errorf("[[backup]] %q: %w", b.Name, err)
+		}
+	}
 	return func() { d.node.Reconfigure(cfg.Node(version())) }, nil
+}
+
+// checkDestination connects to no server.
+func checkDestination(t backups.Target) error {
+	if t.Directory == "" {
+		return t.CheckFiles()
+	}
+	result := make(chan error, 1)
+	go func() { result <- unix.Access(t.Directory+"/.", unix.R_OK|unix.W_OK|unix.X_OK) }()
+	select {
+	case err := <-result:
+		if err != nil {
+			return fmt.Errorf(`the daemon cannot write to %s: %w. "keyferry serve --check" names the remedy`, t.Directory, err)
+		}
+		return nil
+	case <-time.After(10 * time.Second):
+		return fmt.Errorf("%s does not answer: check the disk or the network", t.Directory)
+	}
+}
+
+func prepareMetrics(cfg config.File) (_ func(), err error) {
+	if m := cfg.Metrics; m != nil && m.TokenFile != "" {
+		_, err = m.Token()
+	}
+	return nil, err
 }
 
 func (d *daemon) prepareCertificate(cfg config.File) (func(), error) {
@@ -80,7 +126,7 @@ func (d *daemon) prepareProxies(cfg config.File) (func(), error) {
 	return func() { d.web.TrustProxies(trusted) }, err
 }
 
-// prepareRecipients refuses a reload for a secret that cannot be read. At a start the recipient stays, and its deliveries fail.
+// prepareRecipients keeps a recipient whose secret cannot be read. Its deliveries fail, which is a problem on the status page.
 func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
 	recipients, err := cfg.Recipients()
 	if err != nil {
@@ -94,8 +140,8 @@ func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
 
 // configure gives the parts their settings at the start.
 func (d *daemon) configure() {
-	for _, prepare := range d.parts() {
-		commit, err := prepare(d.cfg)
+	for _, p := range d.parts() {
+		commit, err := p.prepare(d.cfg)
 		if err != nil {
 			d.log.Error("a setting cannot be used", "error", err)
 		}
@@ -111,10 +157,9 @@ func (d *daemon) Reload(ctx context.Context, actor cluster.Actor) (node.Reloaded
 	defer d.reloading.Unlock()
 	d.systemd.reloading()
 	defer d.ready()
-	changes, err := d.reload(ctx, actor)
-	r := node.Reloaded{Time: time.Now(), Applied: append([]string{}, changes.Applied...), Restart: append([]string{}, changes.Restart...)}
-	if err != nil {
-		r.Applied, r.Restart, r.Error = nil, d.node.LastReload().Restart, err.Error()
+	r := node.Reloaded{Time: time.Now(), Applied: []string{}, Restart: []string{}}
+	if err := d.reload(ctx, actor, &r); err != nil {
+		r = node.Reloaded{Time: r.Time, Restart: d.node.LastReload().Restart, Error: err.Error()}
 		d.node.SetLastReload(r)
 		d.log.Error("the configuration was not reloaded, and nothing has changed", "error", err)
 		return r, acts.Refuse("nothing was changed: %w", err)
@@ -124,24 +169,33 @@ func (d *daemon) Reload(ctx context.Context, actor cluster.Actor) (node.Reloaded
 	if len(r.Restart) > 0 {
 		d.log.Warn("some settings are not applied until the daemon restarts", "settings", strings.Join(r.Restart, ", "))
 	}
+	for _, text := range r.Unusable {
+		d.log.Error("a setting cannot be used", "error", text)
+	}
 	return r, nil
 }
 
-func (d *daemon) reload(ctx context.Context, actor cluster.Actor) (config.Changes, error) {
+func (d *daemon) reload(ctx context.Context, actor cluster.Actor, r *node.Reloaded) error {
 	file, err := config.Read(d.path)
 	if err != nil {
-		return config.Changes{}, err
+		return err
 	}
 	next, changes := d.cfg.Reloaded(file)
+	r.Applied, r.Restart = append(r.Applied, changes.Applied...), append(r.Restart, changes.Restart...)
 	var commits []func()
-	for _, prepare := range d.parts() {
-		commit, err := prepare(next)
+	for _, p := range d.parts() {
+		commit, err := p.prepare(next)
 		if err != nil {
-			return changes, err
+			if slices.ContainsFunc(p.settings, func(s string) bool { return slices.Contains(changes.Applied, s) }) {
+				return err
+			}
+			r.Unusable = append(r.Unusable, err.Error())
 		}
-		commits = append(commits, commit)
+		if commit != nil {
+			commits = append(commits, commit)
+		}
 	}
-	return changes, d.node.ChangeSettings(ctx, actor, changes.Applied, func() error {
+	return d.node.ChangeSettings(ctx, actor, changes.Applied, func() error {
 		if err := d.metrics.set(next.Metrics); err != nil { // first, because only listening shows whether a port is free
 			return err
 		}

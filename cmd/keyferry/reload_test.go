@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -133,6 +134,12 @@ func TestReload(t *testing.T) {
 	// A port that is in use, or a file that cannot be read, changes nothing.
 	n.change(func(c *config.File) { c.Metrics.Listen, c.Backups[0].Name = c.WebConf.Listen, "renamed" })
 	refused("cannot listen")
+	n.change(func(c *config.File) {
+		c.Metrics = &config.Metrics{Listen: address(2), TokenFile: filepath.Join(dir, "token")}
+	})
+	refused("metrics.token_file")
+	n.change(func(c *config.File) { c.Metrics.TokenFile, c.Backups[0].Directory = "", filepath.Join(dir, "missing") })
+	refused("cannot write to")
 	good, _ := os.ReadFile(n.conf)
 	if err := os.WriteFile(n.conf, append([]byte("nmae = 1\n"), good...), 0o600); err != nil {
 		t.Fatal(err)
@@ -155,6 +162,16 @@ func TestReload(t *testing.T) {
 	}
 
 	reload("", "")
+	unapplied := func() bool {
+		out, _ := n.keyferry("", "forecast", "--check", "--config", n.conf)
+		return strings.Contains(out, "has not applied")
+	}
+	if unapplied() {
+		t.Error("a file that was reloaded counts as changed")
+	}
+	n.wait("a change with an old date is noticed", func() bool {
+		return os.Chtimes(n.conf, time.Time{}, time.Unix(1, 0)) == nil && unapplied()
+	})
 	var recorded []string
 	for _, e := range answerOf[[]cluster.Entry](n, "audit", "--act", "node.configure") {
 		recorded = append(recorded, e.Result)
@@ -164,4 +181,14 @@ func TestReload(t *testing.T) {
 	}
 	n.daemon.stop()
 	systemd.expect("STOPPING=1")
+
+	// A start that must fail does not get as far as the node, which would restart its applications.
+	busy, err := net.Listen("tcp", n.console())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	if err := serve(t.Context(), n.conf, io.Discard, func(*node.Config) { t.Fatal("the node starts") }); err == nil || !strings.Contains(err.Error(), "cannot listen") {
+		t.Errorf("with a port that is in use: %v", err)
+	}
 }

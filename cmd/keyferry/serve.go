@@ -83,6 +83,9 @@ func serve(ctx context.Context, path string, logTo io.Writer, tests ...func(*nod
 	recent := new(support.Log)
 	d.log = newLog(&d.level, io.MultiWriter(recent, logTo))
 	d.systemd = findSystemd(d.log)
+	if err := tryPorts(cfg); err != nil {
+		return err
+	}
 	if err := harden(); err != nil {
 		return err
 	}
@@ -110,6 +113,21 @@ func serve(ctx context.Context, path string, logTo io.Writer, tests ...func(*nod
 	defer cancel()
 	go d.webCert.Watch(ctx)
 	return d.listen(ctx, hangup)
+}
+
+// tryPorts fails before the node starts: a node restarts its applications, and would do so each time that systemd tries again.
+func tryPorts(cfg config.File) error {
+	try := func(what, address string) error {
+		ln, err := net.Listen("tcp", address)
+		if err != nil {
+			return fmt.Errorf(`%s cannot listen on %s: %w. Is the daemon running already? "keyferry serve --check" names the remedy`, what, address, err)
+		}
+		return ln.Close()
+	}
+	if err := try("WebConf", cfg.WebConf.Listen); err != nil || cfg.Metrics == nil {
+		return err
+	}
+	return try("metrics", cfg.Metrics.Listen)
 }
 
 // report sends notifications until the function that it returns is called.
@@ -191,7 +209,7 @@ func (d *daemon) ready() {
 	case r.Error != "":
 		status += " The last reload changed nothing: " + acts.Line(r.Error)
 	case !r.Time.IsZero():
-		status += " Reloaded. " + reloadWords(r)
+		status += " Reloaded. " + reloadWords(r) + " " + acts.Line(strings.Join(r.Unusable, "; "))
 	}
 	d.systemd.ready(status)
 }

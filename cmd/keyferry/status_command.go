@@ -29,6 +29,7 @@ type status struct {
 	} `json:"cluster"`
 	WebConf     string         `json:"webconf"`
 	Fingerprint string         `json:"fingerprint"`
+	Reloaded    node.Reloaded  `json:"last_reload,omitzero"`
 	Console     webcert.Status `json:"console_certificate,omitzero"`
 	Quorum      bool           `json:"quorum"`
 	Leader      string         `json:"leader"`

@@ -96,7 +96,7 @@ func (b Backups) stateProblems() (list []Problem) {
 		return []Problem{backupProblem(backupsUnknown.of("", ""), Warn, "It is not known which keys the backups contain.", "Nodes report that once all of them are upgraded. Until then, run a drill to find out.")}
 	}
 	if !c.Remote {
-		list = append(list, backupProblem(backupsLocal.of("", ""), Info, "No backup is stored on another machine.", "Backups on the machine of a node are lost with it. Add a [[backup]] section with a network directory, an S3 store or an SFTP server to the configuration of the nodes, and restart them. A directory on the same file system as the data of its node never counts."))
+		list = append(list, backupProblem(backupsLocal.of("", ""), Info, "No backup is stored on another machine.", "Backups on the machine of a node are lost with it. Add a [[backup]] section with a network directory, an S3 store or an SFTP server to the configuration of the nodes, and run keyferry reload there. A directory on the same file system as the data of its node never counts."))
 	}
 	switch {
 	case !b.Code.Confirmed: // which has its own problem, and is the cause

@@ -18,7 +18,7 @@ func (v *Situation) reloadProblems() (list []Problem) {
 	if r.Error != "" {
 		list = append(list, Problem{Identity: reloadFailed.of(v.Node, ""), Severity: Warn,
 			Text:   fmt.Sprintf("%s could not reload its configuration %s, and keeps its earlier settings.", v.Node, words.Relative(r.Time, v.Now)),
-			Remedy: "The daemon may not start with this file. Run keyferry reload on the node to see the cause, correct it, and run the command again."})
+			Remedy: "Run keyferry reload on the node to see the cause, correct it, and run the command again. A restart may fail for the same cause."})
 	}
 	if len(r.Restart) > 0 {
 		list = append(list, Problem{Identity: restartNeeded.of(v.Node, ""), Severity: Info,
