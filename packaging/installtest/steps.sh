@@ -202,6 +202,8 @@ sandbox() {
 	echo "$probe"
 	unprivileged "$probe"
 	grep 'uses the device' <<<"$probe"
+	# A container does not enforce a policy on devices, so ask whether a directive has implied one.
+	[ "$(on node3 'systemctl show --property=DevicePolicy,DeviceAllow keyferry')" = DevicePolicy=auto ]
 	grep 'writes where a drop-in allows it' <<<"$probe"
 	grep 'cannot write to /usr' <<<"$probe"
 	grep 'SCardListReaders failed: 0x8010002e' <<<"$probe" # pcscd has admitted it, and has no reader
@@ -366,6 +368,7 @@ reboot_all_machines() {
 	on node2 "keyferry status -o json | jq -e '.sealing.protector == \"credential\"'"
 	on node3 "keyferry status -o json | jq -e '.sealing.protector == \"tpm\"'"
 	signed node2 # nobody but Keyferry starts it
+	on node2 'keyferry serve --check; systemctl stop keyferry; keyferry serve --check; systemctl start keyferry' # with and without the credential
 	console_answers node1 node2
 	slot_is node1 ca down
 	on node1 'keyferry slots activate ca' <<<$manual_code
