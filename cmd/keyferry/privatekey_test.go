@@ -13,7 +13,9 @@ import (
 // keyFiles has four programs each write a PKCS #12 file with a key of its own. The root has a certificate of version 1.
 const keyFiles = `
 openssl req -new -newkey rsa:2048 -nodes -subj /CN=openssl -keyout openssl.key -out request
-openssl x509 -req -in request -signkey openssl.key -days 900 -out openssl.pem
+# OpenSSL writes version 1 by default before 3.2, and only with this option since then.
+openssl req -x509v1 -config /dev/null -key openssl.key -subj /CN=openssl -days 900 -out openssl.pem ||
+	openssl x509 -req -in request -signkey openssl.key -days 900 -out openssl.pem
 for k in pk12util certtool keytool later lonely; do
 	openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$k -keyout $k.key |
 		openssl x509 -req -CA openssl.pem -CAkey openssl.key -days 400 -out $k.pem

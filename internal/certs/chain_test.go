@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math/big"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -121,7 +122,11 @@ func TestChainSearchIsBounded(t *testing.T) {
 func TestOldRootInPKCS7(t *testing.T) {
 	w := newWorkshop(t)
 	w.run("req -new -newkey ec -pkeyopt ec_paramgen_curve:brainpoolP256r1 -nodes -subj /CN=Root -keyout root.key -out root.csr")
-	w.run("x509 -req -in root.csr -key root.key -set_serial -5 -out root.pem")
+	if exec.Command("openssl", "req", "-x509v1", "-help").Run() == nil { // version 1 is no longer the default
+		w.run("req -x509v1 -config /dev/null -subj /CN=Root -key root.key -set_serial -5 -out root.pem")
+	} else {
+		w.run("x509 -req -in root.csr -key root.key -set_serial -5 -out root.pem")
+	}
 	w.run("req -new -newkey ed25519 -nodes -subj /CN=www -keyout www.key -out www.csr")
 	w.run("x509 -req -in www.csr -CA root.pem -CAkey root.key -out www.pem")
 	w.run("crl2pkcs7 -nocrl -certfile www.pem -certfile root.pem -outform DER -out der")

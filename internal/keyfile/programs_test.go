@@ -36,7 +36,7 @@ func samples() (list []sample) {
 		"store -srckeystore chain.p12 $bc -destprovidername BC -deststoretype PKCS12") // as EJBCA
 	add(sample{chain: "chain.pem"},
 		"p12 -passout pass:", "p12 -legacy -passout pass:", "p12 -keypbe NONE -certpbe NONE -nomac",
-		"gnutls --null-password --outder --pkcs-cipher 3des-pkcs12",
+		"gnutls --null-password --outder --pkcs-cipher 3des-pkcs12 || gnutls --empty-password", // a stand-in where certtool crashes, as in Debian 13
 		"cat ec.key chain.pem >file", "cat rsa.pem ec.key ec.pem ec.key ec.pem ec.csr >file",
 		"openssl pkcs12 -in chain.p12 -passin pass:secret -nodes -out file",
 		"(cat ec.key; openssl crl2pkcs7 -nocrl -certfile chain.pem) >file",

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/hsm/hsmtest"
 )
 
 func TestContents(t *testing.T) {
@@ -114,10 +116,16 @@ func TestUnit(t *testing.T) {
 	unit := filepath.Join(t.TempDir(), "keyferry.service")
 	text := strings.ReplaceAll(read(t, b.root.path("usr/lib/systemd/system/keyferry.service")), "=/"+program, "="+b.root.path(program))
 	must(t, os.WriteFile(unit, []byte(text), 0o644))
+	analyze := func(args ...string) string {
+		if _, err := os.Stat("/run/systemd"); err != nil && os.Getuid() != 0 { // as in a container, where only root could create it
+			args = append([]string{"--user"}, args...)
+		}
+		return run(t, ".", "env", append([]string{"XDG_RUNTIME_DIR=" + t.TempDir(), hsmtest.Tool(t, "systemd-analyze")}, args...)...)
+	}
 	// Without --recursive-errors, an unknown key does not change the exit status.
-	if out := run(t, ".", "systemd-analyze", "verify", "--man=no", "--recursive-errors=no", unit); strings.Contains(out, "keyferry.service") {
+	if out := analyze("verify", "--man=no", "--recursive-errors=no", unit); strings.Contains(out, "keyferry.service") {
 		t.Error(out)
 	}
 	// An exposure of 100 is no protection at all. The unit explains what it leaves off.
-	run(t, ".", "systemd-analyze", "security", "--offline=true", "--threshold=30", unit)
+	analyze("security", "--offline=true", "--threshold=30", unit)
 }

@@ -43,7 +43,9 @@ certutil -N -d nss --empty-password
 pk12util -i openssl.p12 -d nss -W "$PASS"
 pk12util -o pk12util.p12 -d nss -n www -W "$PASS"
 certtool --to-p12 --load-privkey www.key --load-certificate www.crt --p12-name www --password "$PASS" --outfile certtool.p12
-certtool --to-p12 --load-privkey www.key --load-certificate www.crt --p12-name www --null-password --outder --outfile null.p12
+# certtool of Debian 13 crashes with --null-password. There, a file with an empty password stands in.
+certtool --to-p12 --load-privkey www.key --load-certificate www.crt --p12-name www --null-password --outder --outfile null.p12 ||
+	certtool --to-p12 --load-privkey www.key --load-certificate www.crt --p12-name www --empty-password --outder --outfile null.p12
 
 # Keys
 p8 aes.pem
