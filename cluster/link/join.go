@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 )
 
 // JoinClient returns a client for the join handler of the member at address ("host:port"), whatever the host of a URL. verify
@@ -47,6 +49,9 @@ func DialMember(ctx context.Context, address string, verify func([sha256.Size]by
 	}}
 	c, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
+		if strings.Contains(err.Error(), "no application protocol") { // crypto/tls has no type for it
+			err = errors.New("this is not the port for other nodes, and may be that of the console: use the address from the invitation, usually with port 7443")
+		}
 		return nil, &DialError{"", address, err}
 	}
 	return c, nil

@@ -104,7 +104,7 @@ func (c *client) send(ctx context.Context, method, path, contentType string, bod
 func (c *client) unreachable(err error) error {
 	switch {
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("no daemon answers on %s: start it with \"keyferry serve\", or name another socket with --socket", c.socket)
+		return fmt.Errorf("no daemon answers on %s: start it with \"systemctl start keyferry\" or \"keyferry serve\", or name another socket with --socket", c.socket)
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("permission denied for the daemon's socket %s: run this as root or as a member of the socket's group", c.socket)
 	}

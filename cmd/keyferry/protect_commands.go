@@ -68,7 +68,12 @@ the TPM again.`,
 				body["passphrase"] = secret[0]
 			}
 			return body, nil
-		}, sealingTable),
+		}, func(s nodekey.Sealing, row func(...any)) {
+			if s.Sealed == "" {
+				row("Node", "unsealed")
+			}
+			sealingTable(s, row)
+		}),
 	})
 }
 

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/membernote"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -49,7 +51,7 @@ func reloadWords(r node.Reloaded) string {
 		said = append(said, "Applied: "+strings.Join(r.Applied, ", ")+".")
 	}
 	if len(r.Restart) > 0 {
-		said = append(said, "Not applied until the daemon restarts: "+strings.Join(r.Restart, ", ")+`. "keyferry forecast" shows what a restart would close.`)
+		said = append(said, "Not applied until the daemon restarts: "+strings.Join(r.Restart, ", ")+`. Before a restart, run "keyferry serve --check" and "keyferry forecast".`)
 	}
 	return cmp.Or(strings.Join(said, " "), "No setting has changed.")
 }
@@ -177,8 +179,15 @@ func (d *daemon) Reload(ctx context.Context, actor cluster.Actor) (node.Reloaded
 
 func (d *daemon) reload(ctx context.Context, actor cluster.Actor, r *node.Reloaded) error {
 	file, err := config.Read(d.path)
-	if err != nil {
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf(`%w. The daemon's user must be able to read it: "keyferry serve --check" names the remedy`, err)
+	} else if err != nil {
 		return err
+	}
+	if _, err := d.node.Member(); err == nil && file.DataDir == d.cfg.DataDir { // a restart would not help
+		if err := membernote.CheckName(file.DataDir, d.cfg.Name, file.Name); err != nil {
+			return err
+		}
 	}
 	next, changes := d.cfg.Reloaded(file)
 	r.Applied, r.Restart = append(r.Applied, changes.Applied...), append(r.Restart, changes.Restart...)

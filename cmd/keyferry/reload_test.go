@@ -141,6 +141,8 @@ func TestReload(t *testing.T) {
 	n.change(func(c *config.File) { c.Metrics.TokenFile, c.Backups[0].Directory = "", filepath.Join(dir, "missing") })
 	refused("cannot write to")
 	good, _ := os.ReadFile(n.conf)
+	n.change(func(c *config.File) { c.Name = "other" })
+	refused("cannot be renamed")
 	if err := os.WriteFile(n.conf, append([]byte("nmae = 1\n"), good...), 0o600); err != nil {
 		t.Fatal(err)
 	}

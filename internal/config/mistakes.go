@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 
 	toml "github.com/pelletier/go-toml/v2"
@@ -16,6 +17,9 @@ func mistakes(path string, text []byte, err error) error {
 		for _, e := range strict.Errors {
 			line, _ := e.Position()
 			fmt.Fprintf(&list, "\n  line %d: %s", line, strings.Join(e.Key(), "."))
+			if key := e.Key(); len(key) > 1 && topLevel(key[len(key)-1]) {
+				list.WriteString(" (move it above the first [section])")
+			}
 		}
 		return fmt.Errorf("configuration %s has settings that do not exist:%s", path, &list)
 	}
@@ -29,7 +33,21 @@ func mistakes(path string, text []byte, err error) error {
 		where += " (" + strings.Join(key, ".") + ")"
 	}
 	why, _, _ := strings.Cut(strings.TrimPrefix(at.Error(), "toml: "), ": strconv.") // which quotes the value
-	return fmt.Errorf("configuration %s, %s: %s%s", path, where, why, advice(text, why))
+	hint := advice(text, why)
+	if strings.Contains(why, "struct field") { // which names Go types
+		why = "the value has the wrong type"
+	}
+	return fmt.Errorf("configuration %s, %s: %s%s", path, where, why, hint)
+}
+
+// topLevel reports whether there is a setting of this name outside the sections.
+func topLevel(name string) bool {
+	for field := range reflect.TypeFor[File]().Fields() {
+		if tag, _, _ := strings.Cut(field.Tag.Get("toml"), ","); tag == name {
+			return true
+		}
+	}
+	return false
 }
 
 // advice translates the decoder's words for the most common mistakes.

@@ -44,6 +44,7 @@ type change struct {
 	*config.Draft
 	path    string
 	used    bool // the node is or was a member, so its tokens have keys
+	first   bool // the file gets its first module
 	member  membernote.Note
 	softHSM *softHSM
 	notes   []string
@@ -110,6 +111,7 @@ func (c *change) chooseModule(wanted string, add bool) error {
 	if o.Problem != "" {
 		return fmt.Errorf("module %s cannot be used: %s", o.Name, o.Problem)
 	}
+	c.first = len(c.File.Modules) == 0
 	switch old := c.File.Modules; {
 	case len(old) == 0 && c.member.Library != "": // the file was lost, as after a purge
 		if !sameFile(o.Path, c.member.Library) {
@@ -184,7 +186,7 @@ func (c *change) next(account service.Account) []string {
 	}
 	start := serve
 	switch {
-	case account.Unit != nil && c.used:
+	case account.Unit != nil && c.used && !c.first: // otherwise the file was lost, and a purge also disables the unit
 		start = "systemctl restart keyferry"
 	case account.Unit != nil:
 		start = "systemctl enable --now keyferry"

@@ -31,8 +31,8 @@ func newNode(t *testing.T) *testNode {
 	n.blank = fmt.Sprintf("# ours\ndata_dir = %q\n", n.data)
 	n.must(os.Mkdir(n.data, 0o700))
 	n.write(n.path, n.blank)
-	n.write(n.one, "")
-	n.write(n.two, "")
+	n.write(n.one, "\x7fELF")
+	n.write(n.two, "\x7fELF")
 	return n
 }
 
@@ -86,6 +86,8 @@ func (n *testNode) stat(path string) syscall.Stat_t {
 func TestNewNode(t *testing.T) {
 	n := newNode(t)
 	n.refuses(Choice{Module: n.dir + "/none.so"}, "does not exist")
+	n.write(n.dir+"/notes.so", "some text")
+	n.refuses(Choice{Module: n.dir + "/notes.so"}, "not a shared library")
 	n.refuses(Choice{Module: n.dir}, "is not a file")
 	n.refuses(Choice{Module: n.one, Name: "Node 1"}, "node name")
 	n.refuses(Choice{Name: "node1"}, "no PKCS#11 module is chosen")
@@ -107,7 +109,7 @@ func TestNewNode(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	n.apply(Choice{Module: n.one, Add: true}, "two one")
-	n.write(n.dir+"/libthree.so", "")
+	n.write(n.dir+"/libthree.so", "\x7fELF")
 	n.refuses(Choice{Module: n.dir + "/libthree.so"}, "several modules")
 	n.refuses(Choice{Module: "three"}, "choose one of two, one")
 }

@@ -2,6 +2,7 @@ package configure
 
 import (
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -59,7 +60,11 @@ func pick(list []Offer, wanted string) (Offer, error) {
 		if i := slices.IndexFunc(list, func(o Offer) bool { return sameFile(o.Path, path) || filepath.Base(o.Path) == wanted }); i >= 0 {
 			return list[i], nil
 		}
-		return offerOf(libraries.Find([]libraries.Listed{{Path: path}}, os.Getuid())[0], list), nil
+		o := offerOf(libraries.Find([]libraries.Listed{{Path: path}}, os.Getuid())[0], list)
+		if o.Problem == "" && !isELF(path) {
+			o.Problem = path + " is not a shared library: give the path of the vendor's .so file"
+		}
+		return o, nil
 	}
 	var names []string
 	for _, o := range list {
@@ -78,4 +83,16 @@ func sameFile(a, b string) bool {
 	one, err1 := os.Stat(a)
 	other, err2 := os.Stat(b)
 	return a == b || err1 == nil && err2 == nil && os.SameFile(one, other)
+}
+
+// isELF reports whether a file begins as a library does. Only loading it shows that it is a module, which "serve --check" does.
+func isELF(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var magic [4]byte
+	_, err = io.ReadFull(f, magic[:])
+	return err == nil && string(magic[:]) == "\x7fELF"
 }

@@ -23,7 +23,7 @@ func (v *Situation) reloadProblems() (list []Problem) {
 	if len(r.Restart) > 0 {
 		list = append(list, Problem{Identity: restartNeeded.of(v.Node, ""), Severity: Info,
 			Text:   fmt.Sprintf("Changed settings of %s are not applied until its daemon restarts: %s.", v.Node, words.And(r.Restart)),
-			Remedy: "Run keyferry forecast to see what a restart would close."})
+			Remedy: "Before a restart, run keyferry serve --check to test them, and keyferry forecast to see what it would close."})
 	}
 	return list
 }

@@ -99,8 +99,8 @@ func (v *Situation) slotProblems() []Problem {
 		awaited   string
 		one, many string // what follows
 	}{
-		{shared, Bad, "custodians", "Applications there may not be able to use its keys until enough custodians have entered their passphrases on the Activation page or with keyferry slots contribute.", "Applications there may not be able to use their keys until enough custodians have entered their passphrases on the Activation page or with keyferry slots contribute."},
-		{manual, Bad, "authentication code", "Applications there may not be able to use its keys until somebody enters the code on the Activation page or with keyferry slots activate --node all.", "Applications there may not be able to use their keys until somebody enters the codes on the Activation page or with keyferry slots activate --node all."},
+		{shared, Bad, "custodians", "Applications there may not be able to use its keys until enough custodians have entered their passphrases on the Activation page or with keyferry slots contribute --as ACCOUNT.", "Applications there may not be able to use their keys until enough custodians have entered their passphrases on the Activation page or with keyferry slots contribute --as ACCOUNT."},
+		{manual, Bad, "authentication code", "Applications there may not be able to use its keys until somebody enters the code on the Activation page or with keyferry slots activate LABEL --node all.", "Applications there may not be able to use their keys until somebody enters the codes on the Activation page or with keyferry slots activate LABEL --node all."},
 		{onPurpose, Info, "", "Somebody has deactivated it. It stays closed until people open it again.", "Somebody has deactivated them. They stay closed until people open them again."},
 	} {
 		if len(c.seats) == 0 {
