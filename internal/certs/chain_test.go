@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"math/big"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -122,10 +121,8 @@ func TestChainSearchIsBounded(t *testing.T) {
 func TestOldRootInPKCS7(t *testing.T) {
 	w := newWorkshop(t)
 	w.run("req -new -newkey ec -pkeyopt ec_paramgen_curve:brainpoolP256r1 -nodes -subj /CN=Root -keyout root.key -out root.csr")
-	if exec.Command("openssl", "req", "-x509v1", "-help").Run() == nil { // version 1 is no longer the default
-		w.run("req -x509v1 -config /dev/null -subj /CN=Root -key root.key -set_serial -5 -out root.pem")
-	} else {
-		w.run("x509 -req -in root.csr -key root.key -set_serial -5 -out root.pem")
+	if _, err := w.try("req -x509v1 -config /dev/null -subj /CN=Root -key root.key -set_serial -5 -out root.pem"); err != nil {
+		w.run("x509 -req -in root.csr -key root.key -set_serial -5 -out root.pem") // before OpenSSL 3.2, version 1 is the default
 	}
 	w.run("req -new -newkey ed25519 -nodes -subj /CN=www -keyout www.key -out www.csr")
 	w.run("x509 -req -in www.csr -CA root.pem -CAkey root.key -out www.pem")
