@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/notify"
 )
 
@@ -47,10 +48,34 @@ func TestNotificationsByPages(t *testing.T) {
 	if m := <-got; !m.Test || m.Sender != "node2" || m.Cluster != "ca-prod" {
 		t.Errorf("%+v", m)
 	}
-	b.post("/notifications/test", "recipient", "chat").wants(t, http.StatusOK, "Not delivered", "answers 410", "Fails")
+	failed := b.post("/notifications/test", "recipient", "chat")
+	if failed.wants(t, http.StatusOK, "Not delivered", "from node2: chat.example.org answers 410", "Fails"); strings.Contains(failed.body, "Chat.example.org") {
+		t.Error("a host name is capitalized")
+	}
 	b.post("/notifications/test", "recipient", "other").wants(t, http.StatusNotFound, "no recipient")
 	audit := b.get("/audit")
 	if audit.wants(t, http.StatusOK, "Test message sent", "not delivered to chat"); strings.Contains(audit.body, "example.org") {
 		t.Error("the audit log has the address of a recipient")
+	}
+}
+
+func TestNextAttemptIsNeverPast(t *testing.T) {
+	t.Parallel()
+	files, err := newStatic()
+	if err != nil {
+		t.Fatal(err)
+	}
+	views, err := newViews(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for wait, due := range map[time.Duration]bool{-6 * time.Second: true, time.Hour: false} {
+		o := notify.Overview{Recipients: []notify.RecipientView{{Name: "ops", Failures: 1, Next: time.Now().Add(wait)}}}
+		p := notificationsPageOf(o, nil)
+		p.may = func(cluster.Permission, string) bool { return true }
+		html, err := views.draw(p)
+		if err != nil || strings.Contains(string(html), "<dt>Next attempt</dt><dd>now</dd>") != due {
+			t.Errorf("in %v: %v\n%s", wait, err, html)
+		}
 	}
 }

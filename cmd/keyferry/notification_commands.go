@@ -38,7 +38,11 @@ func notificationsTable(o notify.Overview, row func(...any)) {
 	}
 	row("RECIPIENT", "LAST DELIVERY", "WAITING", "FAILURES", "NEXT ATTEMPT")
 	for _, r := range o.Recipients {
-		row(r.Name, at(r.Delivered), r.Waiting, r.Failures, at(r.Next))
+		next := at(r.Next)
+		if r.Due() {
+			next = "now"
+		}
+		row(r.Name, at(r.Delivered), r.Waiting, r.Failures, next)
 	}
 	row()
 	row("RECIPIENT", "NODE", "KIND", "SENDS TO", "LAST ATTEMPT")

@@ -26,15 +26,20 @@ type attempt struct {
 func (b *book) plan(s Standing) (list []attempt) {
 	l, at, t := edit(b.keeper.read()), time.Now(), b.r.timing
 	for _, r := range l.Recipients {
-		// A longer wait than MaxRetry is by the clock of another leader.
-		if wait := r.Next.Sub(at); b.busy[r.Name] || wait > 0 && wait <= t.MaxRetry {
+		if b.busy[r.Name] {
 			continue
 		}
 		repeat := r.Repeat > 0 && (r.Failures > 0 || at.Sub(b.repeated[r.Name]) > r.Repeat-t.Every)
-		a := attempt{recipient: r.Name, senders: senders(r, b.r.node, s.Answering), notices: l.due(r, repeat)}
-		if len(a.notices) == 0 {
+		due, retry, wait := l.due(r, repeat), b.retries.of(r.Name), r.Next.Sub(at)
+		// A longer wait than MaxRetry is by a clock that was set back.
+		if len(due) == 0 || wait > 0 && wait <= t.MaxRetry && !retry.changed(due) {
 			continue
 		}
+		if r.Failures > 0 && retry.hopeful != "" { // that node goes first
+			r.By, r.Failures = retry.hopeful, 0
+		}
+		retry.begin(due)
+		a := attempt{recipient: r.Name, senders: senders(r, b.r.node, s.Answering), notices: due}
 		for _, n := range a.notices {
 			a.letters = append(a.letters, b.letter(n, s.Cluster))
 		}
@@ -80,7 +85,7 @@ func (a attempt) run(ctx context.Context, r *Reporter) result {
 		for done < len(a.letters) {
 			letters := a.letters[done:min(done+maxLetters, len(a.letters))]
 			if err := r.deliver(ctx, node, Parcel{a.recipient, letters}); err != nil {
-				r.log.Debug("a node has not delivered a notification", "recipient", a.recipient, "node", node, "error", err)
+				r.log.Debug(`a node has not delivered a notification: "keyferry notifications" shows the cause`, "recipient", a.recipient, "node", node)
 				break
 			}
 			res.by, done = node, done+len(letters)

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -19,7 +20,8 @@ type book struct {
 	found    map[string]Finding   // by ID, at the last look
 	nextLook time.Time
 	repeated map[string]time.Time // by recipient
-	busy     map[string]bool      // recipients with an attempt whose result is not in the ledger yet
+	retries  retries
+	busy     map[string]bool // recipients with an attempt whose result is not in the ledger yet
 	results  []result
 	ended    chan result
 }
@@ -35,6 +37,7 @@ const (
 
 func (b *book) run(ctx context.Context) {
 	b.repeated, b.busy, b.ended = map[string]time.Time{}, map[string]bool{}, make(chan result)
+	b.retries = retries{}
 	sending, abort := context.WithCancel(context.WithoutCancel(ctx))
 	var attempts sync.WaitGroup
 	defer attempts.Wait()
@@ -87,8 +90,10 @@ func (b *book) round(ctx context.Context) []attempt {
 		for _, res := range b.results { // what could not be recorded is sent again by the next leader
 			delete(b.busy, res.recipient)
 		}
-		b.quiet, b.found, b.results = nil, nil, nil
+		b.found, b.results = nil, nil
+		b.setQuiet(nil)
 		clear(b.repeated)
+		clear(b.retries)
 		return nil
 	}
 	if !time.Now().Before(b.nextLook) {
@@ -138,6 +143,7 @@ func (b *book) look(ctx context.Context, s Standing, d duty) {
 		own := f.Node == b.r.node || f.Witness == b.r.node
 		return len(elsewhere[f.ID].Told) == 0 && (d == reportAll || d == reportOwn && own)
 	}
+	b.retries.meet(o.outlets)
 	b.found = map[string]Finding{}
 	for _, f := range slices.Backward(o.found) {
 		b.found[f.ID] = f
@@ -151,14 +157,21 @@ func (b *book) look(ctx context.Context, s Standing, d duty) {
 				l.end(n, o.now)
 			}
 		}
-		var left int
-		if b.quiet, left = l.follow(o, b.r.timing, b.quiet); left > 0 {
+		quiet, left := l.follow(o, b.r.timing, b.quiet)
+		if b.setQuiet(quiet); left > 0 {
 			b.r.log.Warn("there are too many problems to report them all; the most urgent come first", "left out", left)
 		}
 		if d == finish && len(l.List) == 0 {
 			l.Recipients = nil
 		}
 	})
+}
+
+// setQuiet also lets pages know which problems are absent.
+func (b *book) setQuiet(quiet map[string]time.Time) {
+	b.r.mu.Lock()
+	defer b.r.mu.Unlock()
+	b.quiet, b.r.absent[b.keeper] = quiet, slices.Collect(maps.Keys(quiet))
 }
 
 // observe asks this node and the others. Only the witness of a notice can say that it is over.
@@ -179,7 +192,7 @@ func (b *book) observe(ctx context.Context, s Standing, d duty, open map[string]
 	}
 	reports := b.r.ask(ctx, questions)
 	began := time.Now()
-	reports[b.r.node] = Report{b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node]), b.r.Outlets()}
+	reports[b.r.node] = Report{Sight: b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node]), Outlets: b.r.Outlets()}
 	b.nextLook = began.Add(min(lookShare*time.Since(began), maxPause))
 
 	o := observation{now: now(), outlets: map[string][]Outlet{}, over: map[string]bool{},

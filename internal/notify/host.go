@@ -94,6 +94,7 @@ type Question struct {
 type Report struct {
 	Sight
 	Outlets []Outlet `json:"outlets"`
+	Absent  []string `json:"absent,omitempty"` // without Look: the keys of notices that it will end unless their problems return
 }
 
 // An Outlet is a recipient on one node, with the last results since that node started. It is shown, but not replicated.
@@ -111,6 +112,7 @@ type Outlet struct {
 	Failed    time.Time `json:"failed,omitzero"` // zero if the last attempt succeeded
 	Error     string    `json:"error,omitempty"`
 	Partial   bool      `json:"partial,omitempty"` // the last attempt has reached only some addresses
+	Renewed   time.Time `json:"renewed,omitzero"`  // when its settings were last read, or it last accepted a test
 }
 
 // A Parcel has messages for one recipient.

@@ -15,7 +15,7 @@ type Message struct {
 	Node     string // that it concerns; empty for the whole cluster
 	Subject  string // the slot, application or destination that it concerns, if any
 	Text     string
-	Remedy   string
+	Remedy   string // empty in an end
 	URL      string // of the page where it can be dealt with
 	Began    time.Time
 	Ended    time.Time // zero while it lasts

@@ -38,7 +38,8 @@ type NoticeView struct {
 	Text     string    `json:"text"`
 	Began    time.Time `json:"began"`
 	Ended    time.Time `json:"ended,omitzero"`
-	Held     bool      `json:"held"` // it has not lasted long enough to be reported
+	Held     bool      `json:"held"`   // it has not lasted long enough to be reported
+	Absent   bool      `json:"absent"` // the last check did not find it, and it ends unless it returns
 	Told     []string  `json:"told,omitempty"`
 	Waiting  []string  `json:"waiting_for,omitempty"` // recipients that have not got it yet
 }
@@ -48,12 +49,19 @@ func (v RecipientView) Fails() bool {
 	return v.Failures > 0 || len(v.Outlets) == 0 || slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Partial || o.Failed.After(v.Delivered) })
 }
 
+// Due reports whether the time of the next attempt has come. It may be under way.
+func (v RecipientView) Due() bool { return !v.Next.IsZero() && !v.Next.After(time.Now()) }
+
 // State says how far a notice has come.
 func (v NoticeView) State() string {
 	told, waiting := strings.Join(v.Told, ", "), strings.Join(v.Waiting, ", ")
 	switch {
 	case !v.Ended.IsZero():
 		return "Ended; not yet delivered to " + waiting
+	case v.Absent && v.Held:
+		return "No longer seen; will not be reported unless it returns"
+	case v.Absent:
+		return "Over; its end will be reported unless it returns"
 	case v.Held:
 		return "Will be reported if it lasts"
 	case told != "" && waiting != "":
@@ -70,7 +78,11 @@ func (v NoticeView) State() string {
 func (r *Reporter) Overview(ctx context.Context) Overview {
 	s := r.host.Standing()
 	questions := map[string]Question{}
-	for _, node := range s.Notifying {
+	asked := s.Notifying
+	if len(r.host.Shared().List) > 0 { // the leader knows which are absent, and it may have no recipient
+		asked = s.Answering
+	}
+	for _, node := range asked {
 		questions[node] = Question{}
 	}
 	reports := r.ask(ctx, questions)
@@ -82,7 +94,11 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		}
 		return views[name]
 	}
+	absent := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(reports)) {
+		for _, key := range reports[node].Absent {
+			absent[key] = true
+		}
 		for _, out := range reports[node].Outlets {
 			v := view(out.Name)
 			v.Outlets = append(v.Outlets, out)
@@ -111,7 +127,7 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 			}
 		}
 		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
-			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended, !n.Raised, n.Told, waiting[n.Key()]})
+			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended, !n.Raised, absent[n.Key()], n.Told, waiting[n.Key()]})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(views)) {

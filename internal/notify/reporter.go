@@ -21,14 +21,15 @@ type Reporter struct {
 
 	mu         sync.Mutex
 	recipients []Recipient
-	outlets    []Outlet        // in the same order
-	own        cluster.Notices // the node's own ledger
-	unshared   bool            // the last change of the replicated ledger has failed
+	outlets    []Outlet            // in the same order
+	own        cluster.Notices     // the node's own ledger
+	unshared   bool                // the last change of the replicated ledger has failed
+	absent     map[keeper][]string // see Report.Absent
 }
 
 // NewReporter prepares the reporter of a node, without recipients.
 func NewReporter(node string, host Host, timing Timing, log *slog.Logger) *Reporter {
-	r := &Reporter{node: node, host: host, timing: timing, log: log}
+	r := &Reporter{node: node, host: host, timing: timing, log: log, absent: map[keeper][]string{}}
 	var err error
 	if r.own, err = host.Kept(); err != nil {
 		log.Warn("this node's record of notifications cannot be read, so some may be sent again", "error", err)
@@ -43,7 +44,7 @@ func (r *Reporter) SetRecipients(list []Recipient) {
 	before := r.outlets
 	r.recipients, r.outlets = list, nil
 	for _, to := range list {
-		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals, KeyLabels: to.KeyLabels, Repeat: to.Repeat}
+		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals, KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now()}
 		if i := slices.IndexFunc(before, out.same); i >= 0 {
 			out.Delivered, out.Failed, out.Error, out.Partial = before[i].Delivered, before[i].Failed, before[i].Error, before[i].Partial
 		}
@@ -90,6 +91,12 @@ func (r *Reporter) Answer(q Question) Report {
 	if q.Look {
 		report.Sight = r.host.Look(false, q.Open)
 		report.Found = report.Found[:min(len(report.Found), maxReported)]
+		return report
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, keys := range r.absent {
+		report.Absent = append(report.Absent, keys...)
 	}
 	return report
 }
@@ -143,17 +150,18 @@ func (r *Reporter) Send(ctx context.Context, p Parcel) error {
 	defer cancel()
 	err := recipients[i].Send(ctx, messages)
 	_, partial := errors.AsType[Partial](err)
-	r.sent(outlets[i], err, partial)
-	if partial && !messages[0].Test {
+	test := slices.ContainsFunc(messages, func(m Message) bool { return m.Test })
+	r.sent(outlets[i], err, partial, test)
+	if partial && !test {
 		return nil
 	}
 	return err
 }
 
 // sent keeps the result of an attempt, unless a reload has replaced the recipient meanwhile.
-func (r *Reporter) sent(to Outlet, err error, partial bool) {
-	if err != nil {
-		r.log.Warn("a notification was not delivered", "recipient", to.Name, "error", err)
+func (r *Reporter) sent(to Outlet, err error, partial, test bool) {
+	if err != nil { // its text names addresses and servers, which must stay out of logs and support bundles
+		r.log.Warn(`a notification was not delivered: "keyferry notifications" shows the cause`, "recipient", to.Name)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -164,6 +172,9 @@ func (r *Reporter) sent(to Outlet, err error, partial bool) {
 		r.outlets[i].Failed, r.outlets[i].Error, r.outlets[i].Partial = now(), err.Error(), partial
 	default:
 		r.outlets[i].Delivered, r.outlets[i].Failed, r.outlets[i].Error, r.outlets[i].Partial = now(), time.Time{}, "", false
+		if test {
+			r.outlets[i].Renewed = now()
+		}
 	}
 }
 

@@ -162,6 +162,86 @@ func TestFailingRecipient(t *testing.T) {
 	})
 }
 
+// The wait after a failure ends when there is a reason to try again, and only then.
+func TestRetryAtOnce(t *testing.T) {
+	for name, reason := range map[string]func(*world, *process){
+		"reload": func(_ *world, p *process) { p.reporter.SetRecipients(p.recipients) },
+		"test": func(w *world, p *process) {
+			p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, cluster.Actor{}, "")
+		},
+		"news": func(w *world, _ *process) {
+			w.set(func() { clear(w.broken) })
+			w.begin(KindApproval, "", "info")
+		},
+	} {
+		play(t, 7, func(w *world) {
+			w.add(Recipient{Name: "ops", Severity: "warn", Approvals: true})
+			w.set(func() {
+				for _, node := range w.names() {
+					w.broken["ops from "+node] = true
+				}
+			})
+			w.begin("a", "", "bad")
+			time.Sleep(long)
+			p := w.nodes["node7"].process
+			for time.Until(p.Shared().Recipients[0].Next) < 4*minute {
+				time.Sleep(Default.Every)
+			}
+			w.set(func() { w.broken["ops from node7"], w.tries["ops"] = false, nil })
+			time.Sleep(minute)
+			w.set(func() {
+				if n := len(w.tries["ops"]); n > 0 {
+					t.Errorf("%s: %d attempts without a reason", name, n)
+				}
+			})
+			reason(w, p)
+			time.Sleep(2 * Default.Every)
+			if got := w.got("ops"); !slices.ContainsFunc(got, func(m Message) bool { return m.ID == "a" }) {
+				t.Errorf("%s: the recipient has got %+v", name, got)
+			}
+		})
+	}
+}
+
+// Each node shows that a problem is absent, also if the leader has no recipient.
+func TestOverviewOfAnAbsentProblem(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops, "node2")
+		shows := func(wait time.Duration, want string) {
+			t.Helper()
+			time.Sleep(wait)
+			for name, m := range w.nodes {
+				if got := m.process.reporter.Overview(w.t.Context()).Notices; len(got) != 1 || !strings.HasPrefix(got[0].State(), want) {
+					t.Errorf("%s shows %+v, want %q", name, got, want)
+				}
+			}
+		}
+		w.begin("a", "node3", "bad")
+		shows(20*time.Second, "Will be reported")
+		w.end("a")
+		shows(20*time.Second, "No longer seen")
+		w.begin("a", "node3", "bad")
+		shows(20*time.Second, "Will be reported")
+		shows(long, "Delivered")
+		w.end("a")
+		shows(20*time.Second, "Over")
+	})
+}
+
+// Without a majority nothing can be recorded for the cluster, so its problems are held from when the majority returns.
+func TestHoldBeginsWithTheMajority(t *testing.T) {
+	play(t, 3, func(w *world) {
+		w.add(ops)
+		w.kill("node1")
+		w.kill("node2")
+		w.begin("a", "", "warn")
+		time.Sleep(minute)
+		w.start("node1")
+		w.after(Default.Other-Default.Every, "ops")
+		w.after(minute, "ops", "+a")
+	})
+}
+
 func TestRecipientOfAnOfflineNode(t *testing.T) {
 	play(t, 3, func(w *world) {
 		w.add(ops, "node3")

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,19 @@ type world struct {
 	tries    map[string][]time.Time   // by recipient
 	inbox    map[string][]Message
 	running  sync.WaitGroup
+}
+
+// address is in every error of a recipient.
+const address = "gone@example.org"
+
+// A logWriter fails the test if a node logs an address.
+type logWriter struct{ *world }
+
+func (w logWriter) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(address)) {
+		w.t.Errorf("the log has an address: %s", line)
+	}
+	return len(line), nil
 }
 
 type span struct{ from, to time.Time }
@@ -125,7 +139,7 @@ func (w *world) majority(m *machine) bool {
 func (w *world) start(name string) {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &process{world: w, machine: w.nodes[name], stop: stop}
-	p.reporter = NewReporter(name, p, Default, slog.New(slog.DiscardHandler))
+	p.reporter = NewReporter(name, p, Default, slog.New(slog.NewTextHandler(logWriter{w}, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	w.set(func() {
 		p.reporter.SetRecipients(p.recipients)
 		p.machine.process = p
@@ -153,7 +167,7 @@ func (w *world) add(r Recipient, nodes ...string) {
 	r.Send = func(ctx context.Context, messages []Message) error {
 		err := w.receive(ctx, r.Name, messages)
 		if err == nil && r.Where == partlyRefused {
-			return Partial{errors.New("one address is unknown")}
+			return Partial{errors.New(address + " is unknown")}
 		}
 		return err
 	}
@@ -184,7 +198,7 @@ func (w *world) receive(ctx context.Context, name string, messages []Message) er
 		return ctx.Err()
 	}
 	if broken {
-		return errors.New("it is broken")
+		return errors.New("the server refused " + address)
 	}
 	return nil
 }

@@ -2,17 +2,14 @@ package onnode
 
 import (
 	"cmp"
-	"fmt"
-	"maps"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // see turns a situation into findings: all, or those that only its node knows of. An open notice is over if it is not among
@@ -46,6 +43,13 @@ const details = "The console shows the details and what to do."
 // finding is a problem as a node has found it. Its text reaches all recipients only if its kind is declared free of key labels.
 func finding(p situation.Problem, node, console string) notify.Finding {
 	kind := situation.KindOf(p.Kind)
+	speaker := node
+	if !kind.Plain { // the text may quote an error of the node that it concerns
+		speaker = cmp.Or(p.Node, node)
+	}
+	if p.Text, p.Remedy = named(p.Text, speaker), named(p.Remedy, speaker); !strings.Contains(p.Text, p.Node) {
+		p.Text = p.Node + ": " + p.Text
+	}
 	f := notify.Finding{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: acts.Line(p.Subject), Severity: p.Severity, Passing: p.Passing(),
 		Wording: notify.Wording{Text: clip(p.Text), Remedy: clip(p.Remedy), URL: p.Path}}
 	if path := cmp.Or(p.Path, "/"); strings.HasPrefix(path, "/") && console != "" {
@@ -61,37 +65,26 @@ func finding(p situation.Problem, node, console string) notify.Finding {
 	return f
 }
 
-// requests are those that wait for somebody to approve them. Their object and detail can name keys.
-func requests(v *situation.Situation, console string) (list []notify.Finding) {
-	for _, key := range slices.Sorted(maps.Keys(v.State.Approvals)) {
-		a := v.State.Approvals[key]
-		if a.StateAt(v.Now) != cluster.ApprovalWaiting {
-			continue
-		}
-		if has, needs := v.State.Votes(a); has >= needs && needs > 0 { // its requester has to repeat it
-			continue
-		}
-		id, text := situation.Request(a.ID), fmt.Sprintf("%s asks for approval: %s", a.Asker.Name, words.PolicyWord(a.Act))
-		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
-		list = append(list, notify.Finding{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
-			Wording: notify.Wording{Text: text + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
-			Labeled: notify.Wording{Text: clip(strings.TrimSpace(fmt.Sprintf("%s (%s). %s", text, a.Object, a.Detail))), Remedy: remedy}})
-	}
-	return list
+// named replaces the words by which the status page of a node refers to that node. A message is read elsewhere.
+func named(text, node string) string {
+	return strings.NewReplacer("This node", node, "this node", node, "this console", "the console of "+node, "this side", "the side of "+node,
+		"keep this one", "keep the one with "+node, " here.", " on "+node+".", " here until", " on "+node+" until").Replace(text)
 }
 
-// describe words a notice by its kind alone.
-func describe(n cluster.Notice, console string) notify.Wording {
-	w := notify.Wording{Text: situation.KindOf(n.Kind).Sentence(n.Node, n.Subject), Remedy: details}
-	if n.Kind == notify.KindApproval && !n.Ended.IsZero() {
-		w.Text = "Request " + n.Subject + " no longer waits for approval."
+// describe words a notice without its problem.
+func describe(n cluster.Notice, state *cluster.State, console string, now time.Time) notify.Wording {
+	w, path := notify.Wording{Text: situation.KindOf(n.Kind).Sentence(n.Node, n.Subject)}, "/"
+	if n.Kind == notify.KindApproval {
+		path = paths.Approval(n.Subject)
 	}
 	switch {
-	case console == "":
+	case n.Ended.IsZero():
+		w.Remedy = details
 	case n.Kind == notify.KindApproval:
-		w.URL = console + paths.Approval(n.Subject)
-	default:
-		w.URL = console + "/"
+		w.Text = requestEnd(state, n.Subject, now)
+	}
+	if console != "" {
+		w.URL = console + path
 	}
 	return w
 }

@@ -3,6 +3,7 @@ package onnode
 import (
 	"encoding/json"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -165,7 +167,7 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 			if kinds[f.Kind] = true; strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
 				labeled[f.Kind] = true
 			}
-			f.Labeled = describe(cluster.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject}, "https://node1")
+			f.Labeled = describe(cluster.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject, Ended: v.Now}, v.State, "https://node1", v.Now)
 			if all, _ := json.Marshal(f); strings.Contains(string(all), canary) || !strings.HasPrefix(f.Wording.URL, "https://node") {
 				t.Errorf("%s", all)
 			}
@@ -173,6 +175,74 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 	}
 	if t.Logf("%d kinds, %d with the canary", len(kinds), len(labeled)); len(kinds) < 30 || len(labeled) < 18 {
 		t.Errorf("too few problems were tried: %v", labeled)
+	}
+}
+
+func TestNoMessageSaysThisNode(t *testing.T) {
+	relative := regexp.MustCompile(`(?i)\b(here|this (node|console|side|one|machine))\b`)
+	for _, c := range []struct {
+		kind, says string
+		change     change
+	}{
+		{"no_majority", "node1 cannot reach a majority", noMajority},
+		{"node_offline", "node2 has been offline since node1 started", offline},
+		{"admin_token_closed", "imported on node1.", adminShut},
+		{"admin_token_closed", "remove node1 on the Cluster page", func(v *situation.Situation) { v.AdminRefused = errors.New("refused") }},
+		{"tls_certificate_expires", "connections from node1", func(v *situation.Situation) { v.CertificateEnds = v.Now.Add(time.Hour) }},
+		{"node_removed", "the console of node1 shows", func(v *situation.Situation) { v.Removed = v.Now }},
+		{"two_clusters", "To keep the one with node1, remove node2 on node1.", func(v *situation.Situation) { v.Apart = &node.LeftBehind{Node: "node2"} }},
+		{"audit_damaged", "node1: An entry is missing", func(v *situation.Situation) { v.Audit.Damage = "an entry is missing" }},
+		{"slot_broken", "node2 has no token", func(v *situation.Situation) {
+			v.State.Slots["ca"].Seats["node2"] = cluster.Seat{Node: "node2", State: cluster.Broken, Reason: "this node has no token"}
+		}},
+	} {
+		f := find(t, after(c.change), c.kind)
+		if all := strings.Join([]string{f.Wording.Text, f.Wording.Remedy, f.Labeled.Text, f.Labeled.Remedy}, " "); relative.MatchString(all) || !strings.Contains(all, c.says) {
+			t.Errorf("%s should say %q: %s", c.kind, c.says, all)
+		}
+	}
+}
+
+func TestAnEndHasNoRemedy(t *testing.T) {
+	v := after()
+	if w := describe(cluster.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: v.Now}, v.State, "", v.Now); w.Remedy != "" {
+		t.Errorf("%+v", w)
+	}
+}
+
+func TestWordsOfARequest(t *testing.T) {
+	v := after(request)
+	a := v.State.Approvals["r1"]
+	a.Slot = "ca"
+	v.State.Approvals["r1"] = a
+	if got := find(t, v, notify.KindApproval).Wording.Text; got != "alice asks for approval: Destroy key on every node (slot ca)." {
+		t.Error(got)
+	}
+	a.Act, a.Object, a.Slot = "node.remove", "node/node2", ""
+	end := cluster.Notice{Kind: notify.KindApproval, Subject: "r1", Ended: v.Now}
+	for state, want := range map[cluster.ApprovalState]string{
+		cluster.ApprovalUsed: "was approved", cluster.ApprovalFailed: "was approved, but could not be carried out",
+		cluster.ApprovalRejected: "was rejected", cluster.ApprovalWithdrawn: "was withdrawn", cluster.ApprovalWaiting: "has expired",
+	} {
+		a.State = state
+		v.State.Approvals["r1"] = a
+		if got := describe(end, v.State, "", a.Expires).Text; got != "The request of alice "+want+": Remove node (node node2)." {
+			t.Errorf("%s: %s", state, got)
+		}
+	}
+	if got := describe(end, after().State, "", v.Now).Text; got != "Request r1 no longer waits for approval." {
+		t.Errorf("a forgotten request: %s", got)
+	}
+}
+
+// Just after its start, a node confirms the end of a request that its state has, and no other.
+func TestEndsAfterAStart(t *testing.T) {
+	v := after(request)
+	v.Now = v.State.Approvals["r1"].Expires
+	open := []cluster.Notice{{ID: "known", Kind: notify.KindApproval, Subject: "r1"}, {ID: "newer", Kind: notify.KindApproval, Subject: "r2"},
+		{ID: "module", Kind: "module_down", Node: "node1", Subject: "r1"}}
+	if over := see(v, true, knownRequests(v.State, open)).Over; !slices.Equal(over, []string{"known"}) {
+		t.Errorf("over: %v", over)
 	}
 }
 

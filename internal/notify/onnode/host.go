@@ -96,7 +96,7 @@ func (h *host) Look(all bool, open []cluster.Notice) notify.Sight {
 	case err != nil:
 		return notify.Sight{}
 	case time.Since(h.since) < h.node.NotifyTiming().Settle: // it has not tried everything yet
-		open = nil
+		open = knownRequests(m.State(), open)
 	}
 	if all {
 		return see(h.source.Look(m), all, open)
@@ -105,11 +105,11 @@ func (h *host) Look(all bool, open []cluster.Notice) notify.Sight {
 }
 
 func (h *host) Describe(n cluster.Notice) notify.Wording {
-	console := ""
+	state := &cluster.State{}
 	if m, err := h.member(); err == nil {
-		console = m.State().Nodes[h.node.Name()].WebURL
+		state = m.State()
 	}
-	return describe(n, console)
+	return describe(n, state, state.Nodes[h.node.Name()].WebURL, time.Now())
 }
 
 func (h *host) Ask(ctx context.Context, name string, q notify.Question) (notify.Report, error) {

@@ -38,7 +38,7 @@ func jsonBody(recipient string, messages []notify.Message, now time.Time) ([]byt
 	for _, m := range messages {
 		state := "open"
 		if !m.Ended.IsZero() {
-			state = "ended"
+			state, m.Text, m.Remedy = "ended", headline(m), "" // for programs that only pass on the text
 		}
 		call.Messages = append(call.Messages, jsonMessage{ID: m.ID, State: state, Kind: m.Kind, Severity: m.Severity, Cluster: m.Cluster, Node: m.Node,
 			Subject: m.Subject, Text: m.Text, Remedy: m.Remedy, URL: m.URL, Began: seconds(m.Began), Ended: seconds(m.Ended), Sender: m.Sender, Test: m.Test})
