@@ -209,11 +209,16 @@ func (f *frame) surround(v *situation.Situation, p page, here string) {
 	if strings.HasPrefix(here, "/slots/") || strings.HasPrefix(here, "/coverage/") {
 		there = here
 	}
+	problems := v.Problems()
+	troubled := situation.Troubled(problems)
 	for _, name := range v.Names() {
-		f.Nodes = append(f.Nodes, nodeLink{name, v.State.Nodes[name].WebURL + there, v.HealthMark(name), name == v.Node})
+		mark := v.HealthMark(name)
+		if mark.Tone == "ok" && troubled[name] {
+			mark = situation.NeedsAttention
+		}
+		f.Nodes = append(f.Nodes, nodeLink{name, v.State.Nodes[name].WebURL + there, mark, name == v.Node})
 	}
 	if p.Name != "status" { // which lists all of them
-		problems := v.Problems()
 		if shown, ok := p.Data.(coverageView); ok {
 			problems = slices.DeleteFunc(slices.Clone(problems), func(p situation.Problem) bool { return slices.Contains(shown.Alone, p) })
 		}

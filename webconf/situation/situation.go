@@ -250,6 +250,9 @@ func (v *Situation) Forecasts() []coverage.Forecast {
 	return list
 }
 
+// NeedsAttention marks a node that answers and has a problem.
+var NeedsAttention = words.Mark{Tone: "warn", Icon: "warn", Word: "needs attention"}
+
 // HealthMark is a node as the node switcher shows it.
 func (v *Situation) HealthMark(name string) words.Mark {
 	seen := v.Seen[name]
@@ -258,7 +261,7 @@ func (v *Situation) HealthMark(name string) words.Mark {
 	case !seen.Answers:
 		return words.Mark{Tone: "bad", Icon: "bad", Word: "offline"}
 	case !h.Admin || h.DiskFull || len(h.Modules)+len(h.Overdue)+len(h.Unlisted) > 0 || slices.ContainsFunc(v.seatsOn(name), closed):
-		return words.Mark{Tone: "warn", Icon: "warn", Word: "needs attention"}
+		return NeedsAttention
 	}
 	return words.Mark{Tone: "ok", Icon: "ok", Word: "healthy"}
 }
