@@ -20,6 +20,7 @@ func Options(path, profile string, more ...chromedp.ExecAllocatorOption) []chrom
 		chromedp.ExecPath(path), chromedp.UserDataDir(profile), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.ModifyCmdFunc(KeepPriority),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("disable-features", strings.Join(unused, ",")),
+		chromedp.Env("FONTCONFIG_USE_MMAP=0"),                 // Chromium has crashed while reading a font cache that seemed to be unmapped
 		chromedp.Flag("js-flags", "--min-semi-space-size=64"), // MiB; axe creates much garbage
 	}, more)
 }
