@@ -274,6 +274,14 @@ reload() {
 	slot_is node1 ca active
 }
 
+support_bundle() {
+	on node1 'keyferry support-bundle --file bundle.tar.gz'
+	expect 'was not reloaded' on node1 'tar -xOzf bundle.tar.gz --wildcards "*journal.log"'
+	expect ActiveState=active on node1 'tar -xOzf bundle.tar.gz --wildcards "*unit-state.txt"'
+	on node1 'tar -xOzf bundle.tar.gz >bundle.txt'
+	fails on node1 'grep -qFf - bundle.txt' <<<"$manual_code"
+}
+
 # upgrade NODE installs the same files under a later version.
 upgrade() {
 	on "$1" 'dpkg-deb --raw-extract keyferry_*.deb next; sed -i "/^Version:/s/\$/+1/" next/DEBIAN/control
