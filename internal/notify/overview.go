@@ -127,7 +127,8 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 			}
 		}
 		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
-			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended, !n.Raised, absent[n.Key()], n.Told, waiting[n.Key()]})
+			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to cluster.NoticeRecipient) bool { return wants(to, n) })
+			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended, wanted && !n.Raised, wanted && absent[n.Key()], n.Told, waiting[n.Key()]})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(views)) {

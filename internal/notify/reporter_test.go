@@ -225,6 +225,9 @@ func TestOverviewOfAnAbsentProblem(t *testing.T) {
 		shows(long, "Delivered")
 		w.end("a")
 		shows(20*time.Second, "Over")
+		time.Sleep(long)
+		w.begin("b", "node3", "info")
+		shows(20*time.Second, "No recipient asks")
 	})
 }
 
