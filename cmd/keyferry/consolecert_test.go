@@ -364,7 +364,7 @@ type visitor struct {
 	header http.Header
 }
 
-// visitor connects to a port from the address 127.0.0.from, anew for each request.
+// visitor connects to a port from the address 127.0.0.from, with a new connection for each request.
 func (n *companyNode) visitor(port int, from byte, own ...tls.Certificate) *visitor {
 	jar, err := cookiejar.New(nil)
 	if err != nil {

@@ -184,7 +184,7 @@ func (d *daemon) reload(ctx context.Context, actor cluster.Actor, r *node.Reload
 	} else if err != nil {
 		return err
 	}
-	if _, err := d.node.Member(); err == nil && file.DataDir == d.cfg.DataDir { // a restart would not help
+	if _, err := d.node.Member(); !errors.Is(err, node.ErrNotMember) && file.DataDir == d.cfg.DataDir { // also a sealed member
 		if err := membernote.CheckName(file.DataDir, d.cfg.Name, file.Name); err != nil {
 			return err
 		}

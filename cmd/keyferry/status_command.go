@@ -93,70 +93,77 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of this node and its cluster, with problems and what to do",
 		Args:  cobra.NoArgs,
-		RunE: list(a, at("/status"), func(s status, row func(...any)) {
-			row("Node", s.Node+" ("+s.Version+")")
-			if s.Uptime > 0 { // a daemon of an older version does not report it
-				row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))
-			}
-			if s.Sealing.Sealed != "" {
-				row("Sealed", s.Sealing.Sealed)
-				row("", "all slots are closed, and this node does not take part in the cluster. Run \"keyferry unseal\"")
-				return
-			}
-			row("Stored codes", "encrypted with "+s.Sealing.Where)
-			if c := s.Console.Certificate; s.Console.Serves(time.Now()) {
-				row("Console certificate", fmt.Sprintf("for %s, until %s, fingerprint %s", strings.Join(c.Names, ", "), c.Expires.UTC().Format("2006-01-02 15:04 UTC"), c.Fingerprint))
-			}
-			if e := s.Console.Refused; e != nil && !s.Member { // a member lists it as a problem
-				row("Console certificate", e.Error())
-			}
-			if !s.Member {
-				row("Cluster", "none. To set up this node in a browser, run \"keyferry first-code\". Or run \"keyferry init\" on the first node, and \"keyferry join\" on all others")
-				return
-			}
-			row("Cluster", s.Cluster.Name)
-			row("WebConf", s.WebConf)
-			row("TLS fingerprint", s.Fingerprint)
-			if s.Left != nil {
-				row("Left behind", fmt.Sprintf("%s was forced to continue without this node, %s", s.Left.Node, ago(s.Left.Time)))
-			}
-			row("Votes", s.votes())
-			row("Leader", orDash(s.Leader)+map[bool]string{false: " (no majority: nothing can be changed)"}[s.Quorum])
-			for _, n := range s.Nodes {
-				clock := ""
-				if n.Clock != nil && n.Answers && n.Name != s.Node {
-					clock = ", " + n.Clock.words()
-				}
-				vote := ""
-				if !n.Voter && n.Status == string(cluster.Connected) {
-					vote = ", no vote"
-				}
-				program := ""
-				if n.Older {
-					program = ", to be upgraded from " + n.Version
-				} else if n.Version != s.Version {
-					program = ", runs " + n.Version
-				}
-				row("Node "+n.Name, n.Status+map[bool]string{true: ", online", false: ", offline"}[n.Answers]+vote+clock+program)
-			}
-			row("Slots here", fmt.Sprintf("%d of %d active", s.Slots.Active, s.Slots.Total))
-			unknown := ""
-			if s.Keys.Unknown > 0 {
-				unknown = fmt.Sprintf("; %d unknown", s.Keys.Unknown)
-			}
-			if s.Keys.Incomplete > 0 {
-				unknown += fmt.Sprintf("; %d incomplete", s.Keys.Incomplete)
-			}
-			if s.Keys.Stuck > 0 {
-				unknown += fmt.Sprintf("; %d cannot be copied", s.Keys.Stuck)
-			}
-			if s.Keys.Accepted > 0 {
-				unknown += fmt.Sprintf("; %d accepted as they are", s.Keys.Accepted)
-			}
-			row("Keys", fmt.Sprintf("%d, of which %d on every node", s.Keys.Keys, s.Keys.Everywhere)+unknown)
-			for _, p := range s.Problems {
-				row(cmp.Or(map[string]string{"bad": "Problem", "warn": "Warning"}[p.Severity], "Note"), p.Text+" "+p.Remedy)
-			}
-		}),
+		RunE:  list(a, at("/status"), statusTable),
 	})
+}
+
+func statusTable(s status, row func(...any)) {
+	row("Node", s.Node+" ("+s.Version+")")
+	if s.Uptime > 0 { // a daemon of an older version does not report it
+		row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))
+	}
+	if s.Sealing.Sealed != "" {
+		row("Sealed", s.Sealing.Sealed)
+		row("", "all slots are closed, and this node does not take part in the cluster. Run \"keyferry unseal\"")
+		return
+	}
+	row("Stored codes", "encrypted with "+s.Sealing.Where)
+	if c := s.Console.Certificate; s.Console.Serves(time.Now()) {
+		row("Console certificate", fmt.Sprintf("for %s, until %s, fingerprint %s", strings.Join(c.Names, ", "), c.Expires.UTC().Format("2006-01-02 15:04 UTC"), c.Fingerprint))
+	}
+	if e := s.Console.Refused; e != nil && !s.Member { // a member lists it as a problem
+		row("Console certificate", e.Error())
+	}
+	if !s.Member {
+		row("Cluster", "none. To set up this node in a browser, run \"keyferry first-code\". Or run \"keyferry init\" on the first node, and \"keyferry join\" on all others")
+		return
+	}
+	memberTable(s, row)
+}
+
+// memberTable prints what only a member of a cluster knows.
+func memberTable(s status, row func(...any)) {
+	row("Cluster", s.Cluster.Name)
+	row("WebConf", s.WebConf)
+	row("TLS fingerprint", s.Fingerprint)
+	if s.Left != nil {
+		row("Left behind", fmt.Sprintf("%s was forced to continue without this node, %s", s.Left.Node, ago(s.Left.Time)))
+	}
+	row("Votes", s.votes())
+	row("Leader", orDash(s.Leader)+map[bool]string{false: " (no majority: nothing can be changed)"}[s.Quorum])
+	for _, n := range s.Nodes {
+		clock := ""
+		if n.Clock != nil && n.Answers && n.Name != s.Node {
+			clock = ", " + n.Clock.words()
+		}
+		vote := ""
+		if !n.Voter && n.Status == string(cluster.Connected) {
+			vote = ", no vote"
+		}
+		program := ""
+		if n.Older {
+			program = ", to be upgraded from " + n.Version
+		} else if n.Version != s.Version {
+			program = ", runs " + n.Version
+		}
+		row("Node "+n.Name, n.Status+map[bool]string{true: ", online", false: ", offline"}[n.Answers]+vote+clock+program)
+	}
+	row("Slots here", fmt.Sprintf("%d of %d active", s.Slots.Active, s.Slots.Total))
+	unknown := ""
+	if s.Keys.Unknown > 0 {
+		unknown = fmt.Sprintf("; %d unknown", s.Keys.Unknown)
+	}
+	if s.Keys.Incomplete > 0 {
+		unknown += fmt.Sprintf("; %d incomplete", s.Keys.Incomplete)
+	}
+	if s.Keys.Stuck > 0 {
+		unknown += fmt.Sprintf("; %d cannot be copied", s.Keys.Stuck)
+	}
+	if s.Keys.Accepted > 0 {
+		unknown += fmt.Sprintf("; %d accepted as they are", s.Keys.Accepted)
+	}
+	row("Keys", fmt.Sprintf("%d, of which %d on every node", s.Keys.Keys, s.Keys.Everywhere)+unknown)
+	for _, p := range s.Problems {
+		row(cmp.Or(map[string]string{"bad": "Problem", "warn": "Warning"}[p.Severity], "Note"), p.Text+" "+p.Remedy)
+	}
 }

@@ -21,7 +21,7 @@ import (
 
 type bundleOptions struct {
 	file, config, log string
-	socket            string // empty: that of the configuration
+	socket            string
 	moduleOutput      bool
 }
 
@@ -38,9 +38,8 @@ The file contains no keys, codes, passwords or tokens. It does contain the names
 keys and people, so read it before you send it. Nothing is sent anywhere.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if c.Flags().Changed("socket") || a.socket != config.DefaultSocket {
-				o.socket = a.socket
-			}
+			cfg, _ := config.Read(o.config) // the bundle says what is wrong with the file
+			o.socket = a.socketOf(c, cfg)
 			return a.writeBundle(c.Context(), o)
 		},
 	}
@@ -76,7 +75,7 @@ func (a *app) writeBundle(ctx context.Context, o bundleOptions) error {
 
 func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
 	cfg, redacted, err := redactedConfig(o.config, b.Filter)
-	daemon := newClient(cmp.Or(o.socket, cfg.Socket, config.DefaultSocket))
+	daemon := newClient(o.socket)
 	b.Add("versions.txt", "the program, the system and the libraries of modules", func() (string, error) { return support.Versions(ctx, version(), cfg.Modules), nil })
 	b.Add("configuration.toml", "the configuration file with its defaults, without secrets", func() (string, error) { return redacted, err })
 	b.Add("status.json", "state and problems, as keyferry status shows them", func() (string, error) { return askJSON(ctx, daemon, "/status") })

@@ -158,7 +158,7 @@ func TestFileKeepsACL(t *testing.T) {
 	acl, _ := hex.DecodeString("02000000" + "01000600ffffffff" + "02000400d2040000" + "04000000ffffffff" + "10000400ffffffff" + "20000000ffffffff") // user 1234 may read
 	n := newNode(t)
 	if err := syscall.Setxattr(n.path, name, acl, 0); err != nil {
-		t.Skipf("the file system has no access control lists: %v", err)
+		hsmtest.Missing(t, "a file system with access control lists ("+err.Error()+")")
 	}
 	n.apply(Choice{Module: n.one, Name: "node1", Host: "node1.example"}, "one")
 	got := make([]byte, len(acl))

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// git runs git without the settings of whoever runs the tests.
+// git runs git without the user's settings.
 func git(t *testing.T, dir, date string, args ...string) {
 	t.Helper()
 	run(t, dir, "env", append([]string{"GIT_CONFIG_GLOBAL=/dev/null", "GIT_COMMITTER_DATE=" + date, "git", "-c", "user.name=Test", "-c", "user.email=test@example.org"}, args...)...)

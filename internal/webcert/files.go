@@ -102,7 +102,7 @@ func (c *contents) add(path string) *Error {
 	return nil
 }
 
-// readFile follows symbolic links anew each time, and does not wait at a pipe.
+// readFile follows symbolic links at each call, and does not wait at a pipe.
 func readFile(path string) ([]byte, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {

@@ -45,7 +45,7 @@ func action(a cluster.Approval) string {
 	return fmt.Sprintf("%s (%s)", words.PolicyWord(a.Act), strings.Join(places, ", "))
 }
 
-// outcome says what became of a request. It is empty while the request waits for approval.
+// outcome says how a request ended. It is empty while the request waits for approval.
 func outcome(s *cluster.State, a cluster.Approval, now time.Time) string {
 	switch state := a.StateAt(now); state {
 	case cluster.ApprovalWaiting:
