@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/preflight"
+	"github.com/keyferry/keyferry/internal/unixsock"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -76,7 +77,7 @@ func checkTable(r preflight.Report, row func(...any)) {
 
 // findDaemon returns the process that listens on a socket.
 func findDaemon(ctx context.Context, socket string) preflight.Daemon {
-	peer, err := socketOwner(socket)
+	peer, err := socketOwner(ctx, socket)
 	if err != nil {
 		return preflight.Daemon{}
 	}
@@ -93,18 +94,13 @@ func findDaemon(ctx context.Context, socket string) preflight.Daemon {
 	return d
 }
 
-func socketOwner(socket string) (*unix.Ucred, error) {
-	short, done, err := shortPath(socket)
-	if err != nil {
-		return nil, err
-	}
-	defer done()
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: short})
+func socketOwner(ctx context.Context, socket string) (*unix.Ucred, error) {
+	conn, err := unixsock.Dial(ctx, socket)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	f, err := conn.File()
+	f, err := conn.(*net.UnixConn).File()
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/unixsock"
 	"github.com/spf13/cobra"
 )
 
@@ -37,12 +38,7 @@ func (a *app) socketOf(c *cobra.Command, cfg config.File) string {
 
 func newClient(socket string) *client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		short, done, err := shortPath(socket)
-		if err != nil {
-			return nil, err
-		}
-		defer done()
-		return (&net.Dialer{}).DialContext(ctx, "unix", short)
+		return unixsock.Dial(ctx, socket)
 	}
 	return &client{socket: socket, http: &http.Client{Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: 1, IdleConnTimeout: 30 * time.Second}}}
 }

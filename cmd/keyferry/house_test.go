@@ -29,7 +29,7 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/keyfile", "internal/membernote", "internal/notify", "internal/preflight", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/keyfile", "internal/membernote", "internal/notify", "internal/preflight", "internal/unixsock", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
 	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/notify/onnode", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/notify", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "internal/child", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
@@ -86,6 +86,7 @@ var house = map[string][]string{
 	"internal/child":           {},
 	"internal/childtest":       {},
 	"internal/support":         {"internal/config"},
+	"internal/unixsock":        {},
 	"internal/seed":            {},
 	"internal/packaging":       {},
 	"internal/testreport":      {},

@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/support"
+	"github.com/keyferry/keyferry/internal/unixsock"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -145,7 +146,7 @@ func (d *daemon) report(ctx context.Context) (stop func()) {
 func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 	cfg, failed := d.cfg, make(chan error, 2)
 	// 2. The Unix socket, by which a new node is made a member, and the metrics.
-	socket, err := listenUnix(cfg.Socket)
+	socket, err := unixsock.Listen(cfg.Socket)
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,27 @@
-package main
+// Package unixsock listens on and connects to Unix sockets, also at paths that are too long for a socket address.
+package unixsock
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 )
 
-// listenUnix takes the socket over from a daemon that has ended; one that runs keeps it.
-func listenUnix(path string) (net.Listener, error) {
+// Dial connects to the socket at path. The connection is a *net.UnixConn.
+func Dial(ctx context.Context, path string) (net.Conn, error) {
+	short, done, err := shortPath(path)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	return new(net.Dialer).DialContext(ctx, "unix", short)
+}
+
+// Listen creates a socket at path that only its owner and group can use. It replaces the socket of a process that has ended, and
+// fails if another process still listens there. Closing the listener leaves the file in place.
+func Listen(path string) (net.Listener, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, fmt.Errorf("socket: %w", err)
 	}
@@ -21,16 +34,16 @@ func listenUnix(path string) (net.Listener, error) {
 		c.Close()
 		return nil, fmt.Errorf("another daemon is using the socket %s", path)
 	}
-	ln, err := makeSocket(path)
+	ln, err := createSocket(path)
 	if err != nil {
 		return nil, fmt.Errorf("socket: %w", err)
 	}
 	return ln, nil
 }
 
-// makeSocket makes a socket for its owner and group. It gets its permissions where nobody else comes, and its place then: a umask
-// would also be that of the node, which is at work already, and of the workers that it starts.
-func makeSocket(path string) (net.Listener, error) {
+// createSocket sets the socket's permissions in a private directory and then moves it to path. A umask would also apply to the
+// files that other goroutines and child processes create meanwhile.
+func createSocket(path string) (net.Listener, error) {
 	private, err := os.MkdirTemp(filepath.Dir(path), ".socket-*")
 	if err != nil {
 		return nil, err
@@ -57,7 +70,7 @@ func makeSocket(path string) (net.Listener, error) {
 	return ln, nil
 }
 
-// shortPath gives a socket a name that fits into sockaddr_un (108 bytes), however deep it lies.
+// shortPath returns a name for path that fits into sockaddr_un (108 bytes). The name is valid until done is called.
 func shortPath(path string) (short string, done func(), err error) {
 	if len(path) < 100 {
 		return path, func() {}, nil

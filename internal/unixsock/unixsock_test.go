@@ -1,10 +1,12 @@
-package main
+package unixsock
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -35,7 +37,7 @@ func TestSocketLeavesOthersAlone(t *testing.T) {
 	}()
 	for i := range 200 {
 		path := filepath.Join(dir, fmt.Sprintf("socket%d", i)) // a process that another test starts has the last one open for a moment
-		ln, err := listenUnix(path)
+		ln, err := Listen(path)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,4 +49,28 @@ func TestSocketLeavesOthersAlone(t *testing.T) {
 	}
 	close(end)
 	<-made
+}
+
+func TestLongPath(t *testing.T) {
+	path := filepath.Join(t.TempDir(), strings.Repeat("d", 120), "socket")
+	if _, err := Dial(t.Context(), path); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Dial before Listen: %v", err)
+	}
+	ln, err := Listen(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := Dial(t.Context(), path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close()
+	if _, err := Listen(path); err == nil || !strings.Contains(err.Error(), "another daemon") {
+		t.Errorf("Listen on a socket in use: %v", err)
+	}
+	ln.Close()
+	if ln, err = Listen(path); err != nil {
+		t.Fatalf("Listen on an abandoned socket: %v", err)
+	}
+	ln.Close()
 }
