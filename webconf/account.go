@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -19,14 +20,14 @@ func accountPage(c *call) error { return showAccount(c, newForm("password", nil)
 
 func showAccount(c *call, f *form) error {
 	account := c.m.State().Accounts[c.actor.Name]
-	v := accountView{account, words.RolesWords(account.Roles), words.Span(c.m.Settings.SessionIdle()), words.Span(sessionLife), c.means(account, "/account"), newCustodianView(c.m.State(), c.actor.Name)}
+	v := accountView{account, words.RolesWords(account.Roles), words.Span(c.m.Settings.SessionIdle()), words.Span(authn.SessionLifetime), c.means(account, "/account"), newCustodianView(c.m.State(), c.actor.Name)}
 	return c.show(page{Name: "account", Title: "Your account", Nav: "/account", Form: f, Data: v})
 }
 
 // changePassword ends all sessions of the account, on every node, and begins a new one here.
 func changePassword(c *call) error {
 	f := c.readForm("password", "old", "new", "again")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	if err := people.CheckPassword(f.secret("new")); err != nil {

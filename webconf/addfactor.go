@@ -19,14 +19,14 @@ type enrolView struct {
 // beginTOTP shows a new secret, once: it is on this page and nowhere else.
 func beginTOTP(c *call) error {
 	f := c.readForm("totp", "password")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	e, err := c.m.Accounts.BeginTOTP(c.Request().Context(), c.actor, f.secret("password"))
 	if err != nil {
 		return c.again(f, "password", err, showAccount)
 	}
-	c.srv.begun.enrolments.put(c.session.ID, e)
+	c.srv.pending.Enrolments.Put(c.session.ID(), e)
 	return showEnrol(c, newForm("first", nil), e)
 }
 
@@ -39,10 +39,10 @@ func showEnrol(c *call, f *form, e *people.Enrolment) error {
 // since it is not in use yet and its owner may not have it.
 func finishTOTP(c *call) error {
 	f := c.readForm("first", "code")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
-	e, ok := c.srv.begun.enrolments.look(c.session.ID)
+	e, ok := c.srv.pending.Enrolments.Get(c.session.ID())
 	err := c.m.Accounts.FinishTOTP(c.Request().Context(), c.actor, e, f.secret("code"))
 	if err != nil {
 		if err := f.blame("code", err); err != nil {
@@ -56,7 +56,7 @@ func finishTOTP(c *call) error {
 		}
 		return showEnrol(c, f, e)
 	}
-	c.srv.begun.enrolments.take(c.session.ID)
+	c.srv.pending.Enrolments.Take(c.session.ID())
 	return c.done("/account", "One-time passwords are set up. Every login with a password now needs one.")
 }
 
@@ -89,7 +89,7 @@ func drawQR(matrix [][]bool) template.HTML {
 // beginPasskey asks the browser's authenticator for a new passkey, on a page of its own.
 func beginPasskey(c *call) error {
 	f := c.readForm("passkeys", "password")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	if err := cluster.CheckFactorName(f.text("name")); err != nil {
@@ -100,14 +100,14 @@ func beginPasskey(c *call) error {
 	if err != nil {
 		return c.again(f, "password", err, showAccount)
 	}
-	c.srv.begun.ceremonies.put(c.session.ID, ceremony)
+	c.srv.pending.Ceremonies.Put(c.session.ID(), ceremony)
 	return c.show(page{Name: "passkey", Title: "Add a passkey", Nav: "/account", Crumbs: []crumb{{"Your account", "/account"}}, Script: passkeyScript, Data: passkeyView{
 		Act: "create", Options: ceremony.Options, Action: "/account/passkeys/finish", Name: f.text("name"), Button: "Create passkey", Other: "/account"}})
 }
 
 func finishPasskey(c *call) error {
 	f := c.readForm("passkeys", "answer")
-	ceremony, _ := c.srv.begun.ceremonies.take(c.session.ID)
+	ceremony, _ := c.srv.pending.Ceremonies.Take(c.session.ID())
 	if err := c.m.Passkeys.FinishRegister(c.Request().Context(), c.actor, ceremony, []byte(f.secret("answer"))); err != nil {
 		return c.again(f, "", err, showAccount)
 	}
@@ -137,7 +137,7 @@ func addCertificate(c *call, account string, again func(*form) error) error {
 	if err != nil {
 		return err
 	}
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	name := f.text("name")

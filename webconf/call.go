@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gorilla/sessions"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/labstack/echo/v4"
@@ -18,14 +18,15 @@ import (
 type call struct {
 	echo.Context
 	srv     *Server
-	m       *node.Member         // nil before the node is a member; then only public routes of the API are reached
-	alone   error                // why it is none: it is new, or sealed
-	actor   cluster.Actor        // empty when nobody is logged in
-	session *sessions.Session    // of the console
-	started bool                 // the one-time code of a new node was entered in this browser
-	now     *situation.Situation // see look
-	form    *form                // that was read
-	needs   cluster.Permission   // of the route
+	m       *node.Member                // nil before the node is a member; then only public routes of the API are reached
+	alone   error                       // why it is none: it is new, or sealed
+	actor   cluster.Actor               // empty when nobody is logged in
+	session *authn.Session[authn.Login] // of the console
+	start   *authn.Session[startState]  // of the first start
+	started bool                        // the one-time code of a new node was entered in this browser
+	now     *situation.Situation        // see look
+	form    *form                       // that was read
+	needs   cluster.Permission          // of the route
 }
 
 const callKey = "keyferry call"

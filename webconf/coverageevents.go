@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,14 +13,6 @@ import (
 
 // Pages that keep themselves up to date ask for a stream of server-sent events (WHATWG HTML, section 9.2). It says
 // that there is news and how many keys there are, no more: what a page shows is drawn in one place.
-
-// liveHeader marks a request that no person has made, by a page that keeps itself up to date. It does not keep a
-// session from ending, and takes no notes that are for the person.
-const liveHeader = "Keyferry-Live"
-
-func byItself(r *http.Request) bool {
-	return r.Header.Get(liveHeader) != "" || strings.Contains(r.Header.Get("Accept"), "text/event-stream")
-}
 
 // streams counts who is listening.
 type streams struct {
@@ -64,7 +55,7 @@ func (s *Server) EndStreams() { s.stop() }
 
 // coverageEvents tells of each change of coverage, as long as the session lasts.
 func coverageEvents(c *call) error {
-	leave, ok := c.srv.streams.enter(c.session.ID)
+	leave, ok := c.srv.streams.enter(c.session.ID())
 	if !ok {
 		return &spoken{http.StatusTooManyRequests, "throttled", fmt.Errorf("%d pages of one session, and %d in all, are kept up to date at a time", mostSessionStreams, mostStreams)}
 	}
@@ -137,5 +128,5 @@ func (c *call) event(text string) error {
 // stillLoggedIn tells whether the session of a request that lasts goes on, with the rights that it needs.
 func (c *call) stillLoggedIn() bool {
 	a := c.m.State().Accounts[c.actor.Name]
-	return c.srv.sessions.alive(c.session.ID) && stillValid(a, c.session.Values) && c.m.StillMember() == nil && c.may(cluster.MayView, cluster.AnySlot)
+	return c.session.Active() && c.session.Data.ValidFor(a) && c.m.StillMember() == nil && c.may(cluster.MayView, cluster.AnySlot)
 }

@@ -92,10 +92,10 @@ func TestCoverageEvents(t *testing.T) {
 	l.wants(t, `"keys":2`)
 
 	var last time.Time // when the session was last used
-	sessionOf := func() time.Time { return sessionKeeper{a.web}.Sessions(testAccount)[0].Seen }
+	sessionOf := func() time.Time { return a.web.sessions.Sessions(testAccount)[0].Seen }
 	other.get("/")
 	last = sessionOf()
-	other.get("/coverage", liveHeader, "1").wants(t, http.StatusOK)
+	other.get("/coverage", "Keyferry-Live", "1").wants(t, http.StatusOK)
 	if now := sessionOf(); !now.Equal(last) {
 		t.Error("a page that keeps itself up to date keeps its session from ending")
 	}

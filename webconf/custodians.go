@@ -209,7 +209,7 @@ func setPassphrase(c *call) error {
 			f.fail("name", "To confirm that you give up your shares, enter %s.", c.actor.Name)
 			return showAccount(c, f)
 		}
-		if !c.srv.tries.allow(c.RealIP()) {
+		if !c.srv.tries.Allow(c.RealIP()) {
 			return errTooFast
 		}
 		// Whoever finds an open session must not be able to give up somebody's shares.

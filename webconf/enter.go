@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/labstack/echo/v4"
@@ -60,7 +61,7 @@ func loginPage(c *call) error {
 	if c.actor.Kind != "" {
 		return c.redirect(c.landing(next))
 	}
-	_, err := c.Cookie(c.srv.sessions.cookie)
+	_, err := c.Cookie(c.srv.sessions.CookieName())
 	if err == nil && c.Request().Header.Get("Sec-Fetch-Site") != "cross-site" {
 		if err := c.endSession(); err != nil { // so that it is said once
 			return err
@@ -71,12 +72,12 @@ func loginPage(c *call) error {
 
 func showLogin(c *call, f *form, ended bool) error {
 	return c.show(page{Name: "login", Title: "Log in", Form: f, Data: loginView{Next: localPath(f.Value("next")), Ended: ended, Notice: c.m.Settings.Notice(), Idle: words.Span(c.m.Settings.SessionIdle()),
-		Life: words.Span(sessionLife), Passkeys: c.m.Passkeys.Offered() == nil, Certificate: c.shownCertificate()}})
+		Life: words.Span(authn.SessionLifetime), Passkeys: c.m.Passkeys.Offered() == nil, Certificate: c.shownCertificate()}})
 }
 
 func login(c *call) error {
 	f := c.readForm("login", "password")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	l, err := c.m.Accounts.Login(c.Request().Context(), f.text("name"), f.secret("password"), c.origin())
@@ -87,7 +88,7 @@ func login(c *call) error {
 	}
 	next := localPath(f.Values.Get("next"))
 	if l.NeedsCode() {
-		c.srv.begun.logins.put(c.begin(), l)
+		c.srv.pending.Logins.Put(c.srv.pending.Begin(c.Response()), l)
 		return c.redirect("/login/code?next=" + url.QueryEscape(next))
 	}
 	if err := c.startSession(l); err != nil {
@@ -132,7 +133,7 @@ func setup(c *call) error {
 		return echo.ErrNotFound
 	}
 	f := c.readForm("setup", "code", "password", "again")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	name := f.text("name")

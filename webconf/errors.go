@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -114,7 +115,7 @@ func judge(err error) verdict {
 	case errors.Is(err, errCrossOrigin):
 		return verdict{http.StatusForbidden, "denied", "this request came from a page of another site, so nothing was done: open the console of this node and try again there", 0}
 	case errors.Is(err, errTooFast):
-		return verdict{http.StatusTooManyRequests, "throttled", text + ": wait a moment and try again", tryEvery}
+		return verdict{http.StatusTooManyRequests, "throttled", text + ": wait a moment and try again", authn.TryInterval}
 	case errors.Is(err, people.ErrLogin), errors.Is(err, people.ErrCode), errors.Is(err, people.ErrTooLate):
 		return verdict{http.StatusUnauthorized, "denied", text, 0}
 	case errors.Is(err, people.ErrCrowd):

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/pquerna/otp/totp"
 )
 
@@ -42,7 +43,7 @@ func codeAt(t *testing.T, secret string, at time.Time) string {
 }
 
 // unhurried keeps the throttle by address out of a test about something else.
-func (a *appliance) unhurried() { a.web.tries = newThrottle() }
+func (a *appliance) unhurried() { a.web.tries = authn.NewThrottle() }
 
 // TestOneTimePasswords: set up, needed at the next login, good for one login, kept by a new password,
 // removed.

@@ -2,7 +2,6 @@ package webconf
 
 import (
 	"context"
-	"crypto/rand"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -10,9 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
 )
 
 // sesame is in every code and password that is sent here. No answer and no log may have it.
@@ -119,11 +118,16 @@ func (a *appliance) cookieOf(t testing.TB, name string, roles []cluster.RoleGran
 			t.Fatal(err)
 		}
 	}
-	account, token, s := a.State().Accounts[name], rand.Text(), a.web.sessions
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.live[tokenID(token)] = &liveSession{began: time.Now(), seen: time.Now(), values: map[any]any{sessionAccount: name, sessionHash: account.Hash, sessionEpoch: account.SessionEpoch}}
-	return s.cookie + "=" + token
+	r, w := httptest.NewRequest(get, "/", nil), httptest.NewRecorder()
+	session, err := a.web.sessions.Open(r)
+	if err == nil {
+		err = session.Replace(w, r, authn.Login{Account: name}.Renewed(a.State().Accounts[name]))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	cookie := w.Result().Cookies()[0]
+	return cookie.Name + "=" + cookie.Value
 }
 
 // hostile asks for a route, and looks at what nobody may ever get back.

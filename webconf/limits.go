@@ -3,7 +3,6 @@ package webconf
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -61,33 +60,8 @@ const (
 	// lookTime is how long a page waits for a token to list its keys: 5,000 take half a second.
 	lookTime = 10 * time.Second
 
-	// sessionIdle ends the session of somebody who went away from a node that is in no cluster, which has settings
-	// for that; sessionLife is a working day.
-	sessionIdle = 15 * time.Minute
-	sessionLife = 8 * time.Hour
-
-	// maxSessions bounds memory: more than 200 accounts with several browsers each. Sessions are made
-	// only after a right password, so strangers cannot fill it.
-	maxSessions = 1000
-
-	// pendingTime is how long a login may take from its first step to its last.
-	pendingTime = people.LoginTime
-
-	// maxCeremonies bounds the challenges for passkeys that wait for an answer. Anybody can ask for one; each
-	// takes about 1 kB.
-	maxCeremonies = 10_000
-
-	// tryEvery and tryBurst bound guesses of passwords and one-time codes from one address, whatever
-	// account they are for: a person who mistypes ten times in a row then gets one try in six seconds.
-	tryEvery = 6 * time.Second
-	tryBurst = 10
-
 	// crowdWait is when to try again if too many people log in: about what it takes to look at all their passwords.
 	crowdWait = 5 * time.Second
-
-	// maxAddresses bounds the table of addresses that have tried. When it is full of recent ones, all
-	// further addresses share one allowance.
-	maxAddresses = 10_000
 
 	// Streams of news: a page that keeps itself up to date holds one. A person has a few windows; all together may not
 	// take the connections that others need.

@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+
+	"github.com/keyferry/keyferry/internal/authn"
 )
 
 // HTTPServer is how the console is served, with the limits that hold before a handler runs. Its listener should be a
@@ -60,7 +62,7 @@ func (c *crowd) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-	g := &guest{conn, c, network(host)}
+	g := &guest{conn, c, authn.Network(host)}
 	if one := c.enter(g); one != nil {
 		one.Close()
 	}
@@ -124,7 +126,7 @@ func withGuest(ctx context.Context, c net.Conn) context.Context {
 // countFor counts the connection of a proxy for the client whose request it carries.
 func countFor(r *http.Request, client netip.Addr) {
 	if g, ok := r.Context().Value(guestKey{}).(*guest); ok {
-		g.crowd.move(g, network(client.String()))
+		g.crowd.move(g, authn.Network(client.String()))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/internal/bubble"
 	"github.com/labstack/echo/v4"
 )
@@ -75,7 +76,7 @@ func TestCrowd(t *testing.T) {
 func TestCrowdBehindProxy(t *testing.T) {
 	c := newCrowd(nil, 3)
 	enter := func(client string) (g, goes *guest) {
-		g = &guest{crowd: c, from: network("127.0.0.1")}
+		g = &guest{crowd: c, from: authn.Network("127.0.0.1")}
 		goes = c.enter(g)
 		countFor(httptest.NewRequestWithContext(withGuest(t.Context(), tls.Server(g, nil)), get, "/", nil), netip.MustParseAddr(client))
 		return g, goes
@@ -87,7 +88,7 @@ func TestCrowdBehindProxy(t *testing.T) {
 		t.Errorf("%+v has to go", goes)
 	}
 	c.leave(person)
-	if c.move(person, network("192.0.2.3")); c.all != 3 || len(c.open) != 1 {
+	if c.move(person, authn.Network("192.0.2.3")); c.all != 3 || len(c.open) != 1 {
 		t.Errorf("after one has left: %d connections of %d addresses", c.all, len(c.open))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -91,7 +92,7 @@ func (c *call) means(account cluster.Account, base string) meansView {
 	list, silent := c.m.Accounts.Sessions(c.Request().Context(), account.Name)
 	v.Silent = silent
 	for _, s := range list {
-		v.Sessions = append(v.Sessions, sessionRow{s, s.Node == c.m.Name() && c.session != nil && shownID(c.session.ID) == s.ID})
+		v.Sessions = append(v.Sessions, sessionRow{s, s.Node == c.m.Name() && c.session != nil && authn.ShortID(c.session.ID()) == s.ID})
 	}
 	return v
 }
@@ -163,7 +164,7 @@ func removeOwnPage(c *call) error {
 
 func removeOwnFactor(c *call) error {
 	f := c.readForm("remove", "password")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	d, err := c.ownDoomed()

@@ -14,7 +14,7 @@ type codeView struct{ Next string }
 // codePage asks for the one-time password of a login that has begun in this browser.
 func codePage(c *call) error {
 	next := localPath(c.QueryParam("next"))
-	if l, ok := c.srv.begun.logins.look(c.hasBegun()); !ok || !l.NeedsCode() {
+	if l, ok := c.srv.pending.Logins.Get(c.srv.pending.Key(c.Request())); !ok || !l.NeedsCode() {
 		return c.redirect("/login?next=" + url.QueryEscape(next))
 	}
 	return showCode(c, newForm("code", map[string]string{"next": next}))
@@ -27,10 +27,10 @@ func showCode(c *call, f *form) error {
 // loginCode completes a login. Somebody who took too long begins again, with that said.
 func loginCode(c *call) error {
 	f := c.readForm("code", "code")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
-	l, ok := c.srv.begun.logins.look(c.hasBegun())
+	l, ok := c.srv.pending.Logins.Get(c.srv.pending.Key(c.Request()))
 	if !ok {
 		return loginAgain(c, f.Value("next"), people.ErrTooLate)
 	}
@@ -42,7 +42,7 @@ func loginCode(c *call) error {
 		}
 		return c.again(f, "code", err, showCode)
 	}
-	c.srv.begun.logins.take(c.hasBegun())
+	c.srv.pending.Logins.Take(c.srv.pending.Key(c.Request()))
 	if err := c.startSession(l); err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func showPasskeyLogin(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	c.srv.begun.ceremonies.put(c.begin(), ceremony)
+	c.srv.pending.Ceremonies.Put(c.srv.pending.Begin(c.Response()), ceremony)
 	next := localPath(f.Value("next"))
 	return c.show(page{Name: "passkey", Title: "Log in with a passkey", Form: f, Script: passkeyScript, Data: passkeyView{
 		Act: "get", Options: ceremony.Options, Action: "/login/passkey", Next: next, Button: "Log in with a passkey", Other: "/login?next=" + url.QueryEscape(next)}})
@@ -92,10 +92,10 @@ const passkeyScript = "passkey.js"
 
 func passkeyLogin(c *call) error {
 	f := c.readForm("passkey", "answer")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
-	ceremony, _ := c.srv.begun.ceremonies.take(c.hasBegun())
+	ceremony, _ := c.srv.pending.Ceremonies.Take(c.srv.pending.Key(c.Request()))
 	l, err := c.m.Passkeys.FinishLogin(c.Request().Context(), ceremony, []byte(f.secret("answer")), c.origin())
 	if err != nil {
 		return c.again(f, "", err, showPasskeyLogin)
@@ -134,7 +134,7 @@ func (c *call) shownCertificate() *certificateView {
 // certificateLogin needs a click: a certificate that the browser shows by itself logs nobody in.
 func certificateLogin(c *call) error {
 	f := c.readForm("certificate")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	cert := c.clientCertificate()

@@ -188,7 +188,7 @@ func (c *call) frame(p page) frame {
 	if c.actor.Kind == "" {
 		return f
 	}
-	f.Account, f.Notes, f.Undone, f.may = c.actor.Name, c.flashes(), c.flashes(warnings), c.may
+	f.Account, f.Notes, f.Undone, f.may = c.actor.Name, c.flashes(notes), c.flashes(warnings), c.may
 	if c.m.StillMember() != nil {
 		f.Menu = []menuEntry{{"/removed", "This node", "status", false, 0, "", ""}}
 		return f

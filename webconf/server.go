@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/internal/notify/onnode"
 	"github.com/keyferry/keyferry/internal/proxies"
 	"github.com/keyferry/keyferry/internal/webcert"
@@ -41,10 +42,10 @@ type Server struct {
 	recent   fmt.Stringer
 	views    *views
 	static   *static
-	sessions *sessionStore
-	starts   *sessionStore // of browsers that make this node a member
-	tries    *throttle
-	begun    begunHere
+	sessions *authn.Sessions
+	starts   *authn.Store[startState] // of browsers that make this node a member
+	tries    *authn.Throttle
+	pending  *authn.Pending
 	now      situation.Source
 	kept     keptForms
 	streams  streams
@@ -76,12 +77,12 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		node: cfg.Node, log: cfg.Log.With("part", "webconf"), reloader: cfg.Reloader, recent: cfg.RecentLog, views: v, static: files,
-		sessions: newSessionStore(cfg.Node.Name()), starts: newSessionStore("start-" + cfg.Node.Name()), tries: newThrottle(), begun: newBegun(),
+		sessions: authn.NewSessions(cfg.Node), starts: authn.NewStore[startState]("start-"+cfg.Node.Name(), nil), tries: authn.NewThrottle(),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
 	s.certificate, s.now.Console = cfg.Certificate, cfg.Certificate
-	s.sessions.idle = s.sessionIdle
-	cfg.Node.KeepSessions(sessionKeeper{s})
+	s.pending = authn.NewPending(s.sessions.CookieName())
+	cfg.Node.KeepSessions(s.sessions)
 	onnode.Attach(cfg.Node, &s.now, cfg.Log.With("part", "notify"))
 	return s, nil
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
 	"github.com/keyferry/keyferry/node/settings"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -61,24 +60,6 @@ func settingsPages(v *situation.Situation, text string) (list []page) {
 		}
 	}
 	return list
-}
-
-// TestIdleTimeIsASetting: it holds for sessions that are open when it changes.
-func TestIdleTimeIsASetting(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		s, idle := newSessionStore("node1"), time.Hour
-		s.idle = func() time.Duration { return idle }
-		c := open(t, s, "alice")
-		time.Sleep(59 * time.Minute)
-		if whose(t, s, c) != "alice" {
-			t.Fatal("the session ended too early")
-		}
-		time.Sleep(5 * time.Minute)
-		idle = 5 * time.Minute
-		if whose(t, s, c) != "" {
-			t.Fatal("the session is older than the new setting allows")
-		}
-	})
 }
 
 var leaseField = regexp.MustCompile(`name="(?:lease|from)" value="([^"]+)"`)
@@ -180,7 +161,7 @@ func TestSettings(t *testing.T) {
 		r := stranger.get("/login")
 		r.wants(t, http.StatusOK, "20 min of inactivity", "alert(1)")
 		lacks(t, r, "<script")
-		if got := n.web.sessions.idleTime(); got != 20*time.Minute {
+		if got := n.web.sessions.IdleTimeout(); got != 20*time.Minute {
 			t.Errorf("%s: sessions end after %v", n.Name(), got)
 		}
 		if got := n.web.now.Look(n.Member).ClockLimit; got != 45*time.Second {

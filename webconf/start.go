@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -89,33 +90,29 @@ func (s *Server) startTLS(base *tls.Config) *tls.Config {
 	return c
 }
 
-// What a session of the first start holds.
-const (
-	startEntered     = "entered"     // the code was right
-	startAddress     = "address"     // of the member to join through
-	startFingerprint = "fingerprint" // that it showed
-	startRequested   = "requested"   // SHA-256 of the key for which a certificate was requested
-	startLeft        = "left"        // the browser has been told of the other certificate
-)
+// startState is what a session of the first start holds.
+type startState struct {
+	entered     bool   // the code was right
+	address     string // of the member to join through
+	fingerprint string // that it showed
+	requested   string // SHA-256 of the key for which a certificate was requested
+	left        bool   // the browser has been told of the other certificate
+}
 
 // errNoCode says that the one-time code was not entered in this browser, or too long ago.
 var errNoCode = errors.New("enter the one-time code first")
 
 // fromStart finds the session of a request to a new node.
 func (c *call) fromStart() error {
-	session, err := c.srv.starts.Get(c.Request(), c.srv.starts.cookie)
+	session, err := c.srv.starts.Open(c.Request())
 	if err != nil {
 		return err
 	}
-	c.session = session
-	c.started, _ = session.Values[startEntered].(bool)
+	c.start, c.started = session, session.Data.entered
 	return nil
 }
 
-func (c *call) kept(key string) string {
-	s, _ := c.session.Values[key].(string)
-	return s
-}
+func (c *call) saveStart() error { return c.start.Save(c.Response(), c.Request()) }
 
 // startError answers errors of a new node.
 func startError(c *call, err error) {
@@ -151,9 +148,8 @@ func startPage(c *call) error { return showStart(c, newForm("start", nil)) }
 func showStart(c *call, f *form) error {
 	e := c.srv.node.Entrance()
 	now := e.Now()
-	left, _ := c.session.Values[startLeft].(bool)
 	switch {
-	case c.m != nil && left:
+	case c.m != nil && c.start.Data.left:
 		return showLeaving(c)
 	case c.started && now.Running:
 		return showEntering(c, now)
@@ -163,9 +159,9 @@ func showStart(c *call, f *form) error {
 		return c.alone
 	}
 	v := startView{Node: c.srv.node.Name(), Version: c.srv.node.Version(), Peer: c.srv.node.PeerAddress(), Web: c.srv.node.WebURL(), Module: c.srv.node.AdminModule(),
-		Entered: c.started, Entry: now, Life: words.Span(sessionIdle)}
+		Entered: c.started, Entry: now, Life: words.Span(authn.DefaultSessionIdle)}
 	if c.started {
-		v.Requested = c.kept(startRequested)
+		v.Requested = c.start.Data.requested
 	}
 	if c.started && now.Err != nil {
 		v.Failed = words.Sentence(said(now.Err).Error())
@@ -217,7 +213,7 @@ func showDone(c *call, now node.Entry) error {
 // enterStart takes the one-time code, once.
 func enterStart(c *call) error {
 	f := c.readForm("start", "code")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	if c.m != nil || c.started {
@@ -227,8 +223,8 @@ func enterStart(c *call) error {
 		c.srv.log.Warn("the one-time code of the first start was refused", "from", c.RealIP())
 		return c.again(f, "code", err, showStart)
 	}
-	c.session.Values[startEntered] = true
-	if err := c.save(); err != nil {
+	c.start.Data.entered = true
+	if err := c.saveStart(); err != nil {
 		return err
 	}
 	return c.redirect("/")
@@ -308,7 +304,7 @@ type joinView struct {
 const endDigits = 8
 
 func joinPage(c *call) error {
-	return showJoin(c, newForm("look", map[string]string{"address": c.kept(startAddress)}), false)
+	return showJoin(c, newForm("look", map[string]string{"address": c.start.Data.address}), false)
 }
 
 // showJoin shows the first step, or with compare the second.
@@ -319,7 +315,7 @@ func showJoin(c *call, f *form, compare bool) error {
 	v := joinView{Node: c.srv.node.Name(), End: endDigits}
 	title := "Join a cluster"
 	if compare {
-		v.Address, v.Seen, title = c.kept(startAddress), withoutEnd(c.kept(startFingerprint)), "Is this your cluster?"
+		v.Address, v.Seen, title = c.start.Data.address, withoutEnd(c.start.Data.fingerprint), "Is this your cluster?"
 	}
 	return c.show(page{Name: "join", Title: title, Crumbs: startCrumbs(), Form: f, Data: v})
 }
@@ -344,8 +340,8 @@ func lookAtMember(c *call) error {
 	if err != nil {
 		return c.again(f, "address", err, func(c *call, f *form) error { return showJoin(c, f, false) })
 	}
-	c.session.Values[startAddress], c.session.Values[startFingerprint] = address, fingerprint
-	if err := c.save(); err != nil {
+	c.start.Data.address, c.start.Data.fingerprint = address, fingerprint
+	if err := c.saveStart(); err != nil {
 		return err
 	}
 	return showJoin(c, newForm("join", nil), true)
@@ -357,7 +353,7 @@ func join(c *call) error {
 	if err != nil {
 		return err
 	}
-	address, fingerprint := c.kept(startAddress), c.kept(startFingerprint)
+	address, fingerprint := c.start.Data.address, c.start.Data.fingerprint
 	if fingerprint == "" {
 		return c.redirect("/join")
 	}
@@ -386,8 +382,8 @@ func leaveStart(c *call) error {
 		return c.redirect("/")
 	}
 	if c.started { // a stranger's session is not kept
-		c.session.Values[startLeft] = true
-		if err := c.save(); err != nil {
+		c.start.Data.left = true
+		if err := c.saveStart(); err != nil {
 			return err
 		}
 	}

@@ -23,8 +23,8 @@ func startRequest(c *call) error {
 	if f.Value("take") == "file" {
 		return c.request(c.srv.node.Name(), r)
 	}
-	c.session.Values[startRequested] = keyPrint(r)
-	if err := c.save(); err != nil {
+	c.start.Data.requested = keyPrint(r)
+	if err := c.saveStart(); err != nil {
 		return err
 	}
 	return c.redirect("/#request")

@@ -59,7 +59,7 @@ func bringBackup(c *call) error {
 
 func unlockBackup(c *call) error {
 	f := c.readForm("code", "code")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	if err := c.srv.node.Entrance().Backup().Unlock(c.Request().Context(), f.code("code")); err != nil {
@@ -88,7 +88,7 @@ func numbers(from, to int) (list []int) {
 
 func restoreCluster(c *call) error {
 	f := c.readForm("restore", "password*")
-	if !c.srv.tries.allow(c.RealIP()) {
+	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
 	var people []restore.Credentials

@@ -30,7 +30,7 @@ import (
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
 	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/keyfile", "internal/membernote", "internal/notify", "internal/preflight", "internal/unixsock", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
-	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/notify/onnode", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
+	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/authn", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/notify/onnode", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/notify", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "internal/child", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
 	"node/approvals":           {"cluster", "internal/backedup", "internal/whocan", "node/acts", "node/coverage", "node/people"},
@@ -59,6 +59,7 @@ var house = map[string][]string{
 	"node/codefiles":           {"cluster", "internal/acl"},
 	"node/backups":             {"backup", "card", "cluster", "hsm", "identity", "internal/acl", "internal/backedup", "internal/checklist", "node/acts", "node/coverage", "node/keyforms", "node/keysync", "node/slots", "node/store", "syncpkg"},
 	"node/acts":                {"cluster", "node/store", "syncpkg"},
+	"internal/authn":           {"cluster", "node", "node/people"},
 	"internal/backedup":        {"backup", "cluster", "node/coverage"},
 	"internal/entries":         {"cluster", "hsm", "internal/certs", "internal/reconcile", "pubkey"},
 	"internal/reconcile":       {},
@@ -116,7 +117,7 @@ var house = map[string][]string{
 // owners of large libraries. What belongs to a package belongs to its parts, too.
 var owners = map[string][]string{
 	"github.com/labstack/echo":     {"webconf"},
-	"github.com/gorilla/":          {"webconf"},
+	"github.com/gorilla/":          {"internal/authn"},
 	"github.com/hashicorp/raft":    {"cluster", "node/nodetest"},
 	"github.com/ProtonMail/":       {"pubkey"},
 	"github.com/minio/minio-go":    {"node/backups"},
@@ -129,7 +130,7 @@ var owners = map[string][]string{
 	"github.com/prometheus/":       {"webconf"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
 	"golang.org/x/crypto":          {"internal/certs", "internal/keyfile", "node", "pubkey"},
-	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster", "internal/notify/send", "internal/outward"},
+	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/notify/send", "internal/outward"},
 }
 
 // TestHouse compares the imports with the picture.

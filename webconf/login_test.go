@@ -1,65 +1,14 @@
 package webconf
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
-
-// TestPending: what was begun is there for a few minutes, once where it is taken, and never for nobody.
-func TestPending(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		p := newPending[int](3)
-		p.put("a", 1)
-		time.Sleep(pendingTime - time.Second)
-		if v, ok := p.look("a"); !ok || v != 1 {
-			t.Error("it is gone too early")
-		}
-		if _, ok := p.take("a"); !ok {
-			t.Error("looking has taken it")
-		}
-		if _, ok := p.take("a"); ok {
-			t.Error("it is there twice")
-		}
-		p.put("", 7)
-		if _, ok := p.look(""); ok {
-			t.Error("there is something for a browser without a cookie")
-		}
-		p = newPending[int](3)
-		for i := range 10 {
-			p.put(fmt.Sprint(i), i)
-			time.Sleep(time.Second)
-		}
-		if _, ok := p.look("9"); !ok || len(p.begun) != 3 {
-			t.Errorf("%d are kept", len(p.begun))
-		}
-		time.Sleep(pendingTime)
-		if _, ok := p.look("9"); ok {
-			t.Error("it is there for ever")
-		}
-	})
-}
-
-// TestBrowserNames are ours, whatever a browser says.
-func TestBrowserNames(t *testing.T) {
-	for agent, want := range map[string]string{
-		"Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0":                                              "Firefox",
-		"Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/156.0 Safari/537.36 Edg/156": "Edge",
-		"Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/156.0 Safari/537.36":                   "Chrome",
-		"Mozilla/5.0 (Macintosh) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.4 Safari/605.1.15":                       "Safari",
-		"": "unknown client", evil: "unknown client", "\xff\x00": "unknown client",
-	} {
-		if got := browserName(agent); got != want {
-			t.Errorf("%q is %s", agent, got)
-		}
-	}
-}
 
 // TestLockProblems: a lock is a problem for as long as it holds.
 func TestLockProblems(t *testing.T) {

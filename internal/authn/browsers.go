@@ -1,0 +1,17 @@
+package authn
+
+import "strings"
+
+// BrowserName returns the family of a browser from its User-Agent. The result is one of a few fixed words,
+// never a stranger's text, because it goes into the audit log and onto pages.
+func BrowserName(agent string) string {
+	// The order matters: most browsers claim to be several others too.
+	for _, b := range []struct{ token, name string }{
+		{"Firefox/", "Firefox"}, {"Edg/", "Edge"}, {"OPR/", "Opera"}, {"Chrome/", "Chrome"}, {"Safari/", "Safari"}, {"curl/", "curl"},
+	} {
+		if strings.Contains(agent, b.token) {
+			return b.name
+		}
+	}
+	return "unknown client"
+}

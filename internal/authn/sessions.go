@@ -1,0 +1,101 @@
+package authn
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/people"
+)
+
+// A Login is the data of a console session: who logged in, how, and from where. It is zero if nobody has.
+type Login struct {
+	Account string
+	Method  string
+	Address string
+	Browser string // see BrowserName
+
+	// Hash and Epoch are those of the account at the login. Each request compares them with the replicated
+	// account, so a new password or "end all sessions" takes effect on every node.
+	Hash  string
+	Epoch uint64
+}
+
+// NewLogin returns the session data for a completed login by the client at address.
+func NewLogin(l *people.Login, address, userAgent string) Login {
+	return Login{Account: l.Account, Method: l.Method, Address: address, Browser: BrowserName(userAgent), Hash: l.Hash, Epoch: l.Epoch}
+}
+
+// ValidFor reports whether the account is enabled and has not ended its sessions since the login.
+func (l Login) ValidFor(a cluster.Account) bool {
+	return a.Name != "" && !a.Disabled && a.Hash == l.Hash && a.SessionEpoch == l.Epoch
+}
+
+// Renewed returns the login made valid for a again, after a change that ended all sessions of the account.
+func (l Login) Renewed(a cluster.Account) Login {
+	l.Hash, l.Epoch = a.Hash, a.SessionEpoch
+	return l
+}
+
+// Sessions holds the console sessions of a node. It implements node.SessionKeeper.
+type Sessions struct {
+	*Store[Login]
+	node *node.Node
+}
+
+// NewSessions returns an empty store that follows the idle timeout of n's cluster.
+func NewSessions(n *node.Node) *Sessions {
+	idle := func() time.Duration {
+		if m, err := n.Member(); err == nil {
+			return m.Settings.SessionIdle()
+		}
+		return DefaultSessionIdle
+	}
+	return &Sessions{NewStore[Login](n.Name(), idle), n}
+}
+
+// ShortID returns the part of a session's ID by which people and other nodes name it.
+func ShortID(id string) string { return id[:min(len(id), 16)] }
+
+// Sessions lists the valid sessions of an account, the most recently used first.
+func (s *Sessions) Sessions(account string) []people.Session {
+	m, err := s.node.Member()
+	if err != nil {
+		return nil
+	}
+	a, now, idle := m.State().Accounts[account], time.Now(), s.idle()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	list := []people.Session{}
+	for id, stored := range s.live {
+		l := stored.login()
+		if l.Account != account || stored.expired(now, idle) || !l.ValidFor(a) {
+			continue
+		}
+		list = append(list, people.Session{ID: ShortID(id), Node: m.Name(), Account: account, Method: l.Method,
+			Address: l.Address, Browser: l.Browser, Began: stored.began.UTC(), Seen: stored.seen.UTC()})
+	}
+	slices.SortFunc(list, func(a, b people.Session) int { return cmp.Or(b.Seen.Compare(a.Seen), cmp.Compare(a.ID, b.ID)) })
+	return list
+}
+
+// EndSession ends the account's session with the given ShortID, and reports whether there was one.
+func (s *Sessions) EndSession(account, shortID string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found := false
+	for id, stored := range s.live {
+		if ShortID(id) == shortID && stored.login().Account == account {
+			delete(s.live, id)
+			found = true
+		}
+	}
+	return found
+}
+
+func (s *storedSession) login() Login {
+	l, _ := s.values[dataKey{}].(Login)
+	return l
+}

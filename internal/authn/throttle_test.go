@@ -1,0 +1,54 @@
+package authn
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/bubble"
+)
+
+// TestThrottle bounds tries by address, whatever the account.
+func TestThrottle(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		th := NewThrottle()
+		count := func(address string) (n int) {
+			for range 100 {
+				exceeded, allowed := th.Exceeded(address), th.Allow(address)
+				if exceeded == allowed {
+					t.Fatalf("%s after %d tries: Exceeded and Allow are both %v", address, n, allowed)
+				}
+				if allowed {
+					n++
+				}
+			}
+			return n
+		}
+		if n := count("192.0.2.1"); n != TryBurst {
+			t.Errorf("%d tries", n)
+		}
+		if n := count("192.0.2.2"); n != TryBurst {
+			t.Errorf("another address has %d tries", n)
+		}
+		if n := count("2001:db8::1") + count("2001:db8::2"); n != TryBurst {
+			t.Errorf("one network has %d tries", n)
+		}
+		time.Sleep(TryInterval)
+		if n := count("192.0.2.1"); n != 1 {
+			t.Errorf("%d tries after %v", n, TryInterval)
+		}
+		for i := range 2 * maxAddresses {
+			th.Allow(fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255))
+		}
+		if len(th.limiters) > maxAddresses {
+			t.Errorf("%d addresses are remembered", len(th.limiters))
+		}
+		if n := count("198.51.100.1"); n > TryBurst {
+			t.Errorf("an address without a place has %d tries", n)
+		}
+		time.Sleep(time.Hour)
+		if n := count("198.51.100.2"); n != TryBurst || len(th.limiters) != 1 {
+			t.Errorf("later: %d tries, %d addresses", n, len(th.limiters))
+		}
+	})
+}
