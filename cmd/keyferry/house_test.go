@@ -29,7 +29,7 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/keyfile", "internal/membernote", "internal/notify", "internal/preflight", "internal/unixsock", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/daemon", "internal/keyfile", "internal/notify", "internal/preflight", "internal/unixsock", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
 	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/authn", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/notify/onnode", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/notify", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"node/apps":                {"cluster", "hsm", "identity", "internal/child", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
@@ -88,6 +88,7 @@ var house = map[string][]string{
 	"internal/childtest":       {},
 	"internal/support":         {"internal/config"},
 	"internal/unixsock":        {},
+	"internal/daemon":          {"cluster", "hsm", "internal/config", "internal/membernote", "internal/support", "internal/unixsock", "internal/webcert", "node", "node/acts", "node/backups", "node/nodekey", "webconf"},
 	"internal/seed":            {},
 	"internal/packaging":       {},
 	"internal/testreport":      {},
@@ -130,7 +131,7 @@ var owners = map[string][]string{
 	"github.com/prometheus/":       {"webconf"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
 	"golang.org/x/crypto":          {"internal/certs", "internal/keyfile", "node", "pubkey"},
-	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/notify/send", "internal/outward"},
+	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/notify/send", "internal/outward"},
 }
 
 // TestHouse compares the imports with the picture.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/daemon"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -59,7 +60,7 @@ func TestMain(m *testing.M) {
 func serveAs(path string, change func(*node.Config)) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	return serve(ctx, path, os.Stderr, change)
+	return daemon.Run(ctx, daemon.Options{ConfigPath: path, Version: version(), Log: os.Stderr, AdjustNode: change})
 }
 
 // holdAt stops what comes to the first of the steps in the file that stepsLeft reads, for good, and takes

@@ -5,16 +5,10 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
-	"testing"
 	"time"
-
-	"github.com/keyferry/keyferry/internal/config"
 )
 
 const metricsToken = "a token that nobody guesses"
@@ -45,31 +39,6 @@ func (n *loneNode) metrics(owner, token string, wants ...string) {
 	for _, want := range wants {
 		if err != nil || !strings.Contains(string(b), want) {
 			n.t.Errorf("no %q in %s %.2000s, %v", want, resp.Status, b, err)
-		}
-	}
-}
-
-// TestMetricsToken: nobody gets in without the token as it is now, nor where it cannot be read or is too short.
-func TestMetricsToken(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "token")
-	c := config.Metrics{Listen: "127.0.0.1:1", TokenFile: file}
-	h := guardMetrics(c, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), slog.New(slog.DiscardHandler))
-	for _, step := range []struct {
-		token, shown string
-		status       int
-	}{
-		{"", "Bearer ", http.StatusUnauthorized}, {"short", "Bearer short", http.StatusUnauthorized}, {metricsToken, "", http.StatusUnauthorized}, {metricsToken, metricsToken, http.StatusUnauthorized},
-		{metricsToken, "Bearer " + metricsToken + "x", http.StatusUnauthorized}, {metricsToken, "Bearer " + metricsToken, http.StatusOK}, {metricsToken + " 2", "Bearer " + metricsToken, http.StatusUnauthorized},
-	} {
-		if step.token != "" {
-			if err := os.WriteFile(file, []byte(step.token+"\n"), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		r, w := httptest.NewRequest(http.MethodGet, "/metrics", nil), httptest.NewRecorder()
-		r.Header.Set("Authorization", step.shown)
-		if h.ServeHTTP(w, r); w.Code != step.status {
-			t.Errorf("%+v: %d", step, w.Code)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon"
 	"github.com/keyferry/keyferry/node"
 	toml "github.com/pelletier/go-toml/v2"
 )
@@ -190,7 +191,8 @@ func TestReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer busy.Close()
-	if err := serve(t.Context(), n.conf, io.Discard, func(*node.Config) { t.Fatal("the node starts") }); err == nil || !strings.Contains(err.Error(), "cannot listen") {
+	opts := daemon.Options{ConfigPath: n.conf, Log: io.Discard, AdjustNode: func(*node.Config) { t.Fatal("the node starts") }}
+	if err := daemon.Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "cannot listen") {
 		t.Errorf("with a port that is in use: %v", err)
 	}
 }

@@ -1,6 +1,7 @@
-package main
+package daemon
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -8,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/nodekey"
 	"golang.org/x/sys/unix"
 )
 
@@ -50,4 +53,27 @@ func (s systemd) notify(state string) {
 	if err != nil {
 		s.log.Warn("systemd cannot be notified", "error", err)
 	}
+}
+
+// notifyReady tells systemd that the daemon answers, after any reload that is under way.
+func (d *daemon) notifyReady() {
+	d.reloading.Lock()
+	defer d.reloading.Unlock()
+	d.notifyReadyLocked()
+}
+
+// notifyReadyLocked tells systemd that the daemon answers, and what it waits for. It does not claim that all is well: "keyferry status" knows that.
+// The caller holds d.reloading.
+func (d *daemon) notifyReadyLocked() {
+	status := "WebConf is at " + d.cfg.WebConf.URL + `. For problems, run "keyferry status".`
+	if _, err := d.node.Member(); errors.Is(err, nodekey.ErrSealed) {
+		status = `Sealed: run "keyferry unseal".`
+	}
+	switch r := d.node.LastReload(); {
+	case r.Error != "":
+		status += " The last reload changed nothing: " + acts.Line(r.Error)
+	case !r.Time.IsZero():
+		status += " Reloaded. " + ReloadSummary(r) + " " + acts.Line(strings.Join(r.Unusable, "; "))
+	}
+	d.systemd.ready(status)
 }

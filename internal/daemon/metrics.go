@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"crypto/sha256"
@@ -22,7 +22,7 @@ type metricsServer struct {
 
 	mu      sync.Mutex
 	cfg     config.Metrics
-	running *console // nil: metrics are off
+	running *tcpServer // nil: metrics are off
 }
 
 // set applies the settings; nil turns metrics off. If the address cannot be used, the earlier settings stay.
@@ -63,23 +63,23 @@ func (m *metricsServer) start(cfg config.Metrics) error {
 }
 
 // listenMetrics serves /metrics, and the health endpoints, which need no token.
-func listenMetrics(c config.Metrics, web *webconf.Server, log *slog.Logger) (*console, error) {
+func listenMetrics(c config.Metrics, web *webconf.Server, log *slog.Logger) (*tcpServer, error) {
 	ln, err := net.Listen("tcp", c.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("metrics: cannot listen on %s: %w", c.Listen, err)
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", guardMetrics(c, web.Metrics(), log))
+	mux.Handle("GET /metrics", requireMetricsToken(c, web.Metrics(), log))
 	mux.Handle(webconf.HealthPath, web.Health())
 	s := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 8 << 10, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 	if !c.Local() {
 		s.TLSConfig = web.TLS()
 	}
-	return &console{s, ln}, nil
+	return &tcpServer{s, ln}, nil
 }
 
-// guardMetrics lets in who has the token, or everybody on this machine where there is none.
-func guardMetrics(c config.Metrics, next http.Handler, log *slog.Logger) http.Handler {
+// requireMetricsToken requires the bearer token, if one is configured. The configuration allows none only on a loopback address.
+func requireMetricsToken(c config.Metrics, next http.Handler, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c.TokenFile != "" {
 			token, err := c.Token()

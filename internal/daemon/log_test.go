@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 // What strangers send may get into the log, but not without end.
 func TestLogIsBounded(t *testing.T) {
 	var b bytes.Buffer
-	log := newLog(slog.LevelInfo, &b)
+	log := newLogger(slog.LevelInfo, &b)
 	long := strings.Repeat("é", 50_000)
 	log.Info(long)
 	log.Info("refused", "node", long)
@@ -19,7 +19,7 @@ func TestLogIsBounded(t *testing.T) {
 	log.Info("refused", "error", errors.New("short"), "bytes", 7)
 	lines := strings.Split(strings.TrimSpace(b.String()), "\n")
 	for i, line := range lines[:3] {
-		if len(line) > mostLogged+200 || !strings.Contains(line, "é...") {
+		if len(line) > maxLogValue+200 || !strings.Contains(line, "é...") {
 			t.Errorf("line %d has %d bytes: %.50s", i, len(line), line)
 		}
 	}

@@ -1,0 +1,106 @@
+package daemon
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/support"
+	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/webconf"
+)
+
+// Options are the settings of a daemon that do not come from its configuration file.
+type Options struct {
+	ConfigPath string    // the configuration file
+	Version    string    // the version of the program
+	Log        io.Writer // receives the log as text
+
+	// AdjustNode, if not nil, changes the node's configuration before the node is opened. Tests inject faults with it.
+	AdjustNode func(*node.Config)
+}
+
+// A daemon is a node with its listeners.
+type daemon struct {
+	path    string // of the configuration file
+	version string
+	log     *slog.Logger
+	level   slog.LevelVar
+	systemd systemd
+	node    *node.Node
+	web     *webconf.Server
+	metrics *metricsServer
+	webCert *webcert.Store
+
+	reloading sync.Mutex  // held while settings or the status for systemd change
+	cfg       config.File // in effect
+}
+
+// Run runs a daemon until ctx is done or a listener fails. It affects the whole process: it handles SIGHUP, disables core dumps,
+// locks memory and removes NOTIFY_SOCKET from the environment.
+func Run(ctx context.Context, opts Options) error {
+	hangup := make(chan os.Signal, 1)
+	signal.Notify(hangup, syscall.SIGHUP) // one that arrives during the start waits
+	defer signal.Stop(hangup)
+	cfg, err := config.Read(opts.ConfigPath)
+	if err != nil {
+		return err
+	}
+	level, err := cfg.Level()
+	if err != nil {
+		return err
+	}
+	d := &daemon{path: opts.ConfigPath, version: opts.Version, cfg: cfg}
+	d.level.Set(level)
+	recent := new(support.Log)
+	d.log = newLogger(&d.level, io.MultiWriter(recent, opts.Log))
+	d.systemd = findSystemd(d.log)
+	if err := checkPorts(cfg); err != nil {
+		return err
+	}
+	if err := harden(); err != nil {
+		return err
+	}
+	// The node opens its store, its modules and, if it is a member, its part in the cluster.
+	nc := cfg.Node(d.version)
+	nc.Log = d.log
+	if err := hsm.LockMemory(); err != nil && hsm.Swaps() {
+		d.log.Warn("codes in memory can be written to the swap space of this machine", "error", err)
+		nc.Swappable = err.Error()
+	}
+	if opts.AdjustNode != nil {
+		opts.AdjustNode(&nc)
+	}
+	if d.node, err = node.Open(ctx, nc); err != nil {
+		return err
+	}
+	defer d.node.Close()
+	d.webCert = webcert.NewStore(d.node.Name(), d.node.WebURL(), d.log)
+	if d.web, err = webconf.New(webconf.Config{Node: d.node, Log: d.log, Reloader: d, RecentLog: recent, Certificate: d.webCert}); err != nil {
+		return err
+	}
+	d.configure()
+	defer d.startNotifications(ctx)()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go d.webCert.Watch(ctx)
+	return d.listen(ctx, hangup)
+}
+
+// startNotifications sends notifications until the function that it returns is called.
+func (d *daemon) startNotifications(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var reporter sync.WaitGroup
+	reporter.Go(func() { d.node.Reporter().Run(ctx) })
+	return func() {
+		cancel()
+		reporter.Wait()
+	}
+}

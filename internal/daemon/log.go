@@ -1,0 +1,26 @@
+package daemon
+
+import (
+	"io"
+	"log/slog"
+	"strings"
+)
+
+// newLogger returns a text logger that truncates long values.
+func newLogger(level slog.Leveler, to io.Writer) *slog.Logger {
+	return slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level, ReplaceAttr: truncateAttr}))
+}
+
+// maxLogValue is how many bytes of one value are logged. The longest useful one is the trace of a panic.
+const maxLogValue = 4000
+
+// truncateAttr shortens long values: some contain what unauthenticated clients have sent.
+func truncateAttr(_ []string, a slog.Attr) slog.Attr {
+	if k := a.Value.Kind(); k != slog.KindString && k != slog.KindAny {
+		return a
+	}
+	if s := a.Value.String(); len(s) > maxLogValue {
+		a.Value = slog.StringValue(strings.ToValidUTF8(s[:maxLogValue], "") + "...")
+	}
+	return a
+}
