@@ -14,6 +14,10 @@ const (
 	// SessionLifetime ends every session after a working day.
 	SessionLifetime = 8 * time.Hour
 
+	// FreshLogin is how long after a login its session may create API tokens: enough to fill in the form, and
+	// too short for a screen that was left open.
+	FreshLogin = 5 * time.Minute
+
 	// maxSessions bounds memory: more than 200 accounts with several browsers each. Sessions are created
 	// only after a correct password, so strangers cannot fill the store.
 	maxSessions = 1000

@@ -13,6 +13,7 @@ import (
 // A Login is the data of a console session: who logged in, how, and from where. It is zero if nobody has.
 type Login struct {
 	Account string
+	Time    time.Time // when the last factor was checked
 	Method  string
 	Address string
 	Browser string // see BrowserName
@@ -25,7 +26,8 @@ type Login struct {
 
 // NewLogin returns the session data for a completed login by the client at address.
 func NewLogin(l *people.Login, address, userAgent string) Login {
-	return Login{Account: l.Account, Method: l.Method, Address: address, Browser: BrowserName(userAgent), Hash: l.Hash, Epoch: l.Epoch}
+	return Login{Account: l.Account, Time: time.Now(), Method: l.Method, Address: address, Browser: BrowserName(userAgent),
+		Hash: l.Hash, Epoch: l.Epoch}
 }
 
 // ValidFor reports whether the account is enabled and has not ended its sessions since the login.
@@ -33,7 +35,11 @@ func (l Login) ValidFor(a cluster.Account) bool {
 	return a.Name != "" && !a.Disabled && a.Hash == l.Hash && a.SessionEpoch == l.Epoch
 }
 
+// Fresh reports whether the login was at most FreshLogin ago.
+func (l Login) Fresh() bool { return time.Since(l.Time) <= FreshLogin }
+
 // Renewed returns the login made valid for a again, after a change that ended all sessions of the account.
+// It is no fresher than l.
 func (l Login) Renewed(a cluster.Account) Login {
 	l.Hash, l.Epoch = a.Hash, a.SessionEpoch
 	return l
