@@ -90,6 +90,7 @@ var house = map[string][]string{
 	"internal/unixsock":        {},
 	"internal/daemon":          {"cluster", "hsm", "internal/config", "internal/membernote", "internal/support", "internal/unixsock", "internal/webcert", "node", "node/acts", "node/backups", "node/nodekey", "webconf"},
 	"internal/seed":            {},
+	"internal/doclinks":        {},
 	"internal/packaging":       {},
 	"internal/testreport":      {},
 	"node/store":               {},
