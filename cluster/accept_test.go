@@ -13,7 +13,7 @@ func TestAccept(t *testing.T) {
 		return h
 	}
 	report := func(node string, keys ...Held) step {
-		return step{node, Actor{ByNode, node}, &ReportKeys{Slot: "payments", Put: keys, Complete: true}}
+		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "payments", Put: keys, Complete: true}}
 	}
 	accept := func(fp string) step {
 		return step{"node1", anna, &AcceptKey{Slot: "payments", Key: fp, Label: "ca-2026", Reason: "a key for tests"}}

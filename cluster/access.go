@@ -57,6 +57,7 @@ func (g grounds) approvals(acts ...string) (most int) {
 
 // people returns the accounts that work with the keys, and those that can give themselves access. A crypto officer signs with a key by
 // issuing a certificate. A security officer takes a code, replaces the recovery code, brings in a node, or acts as a crypto officer.
+// The API tokens of an account follow it, including those that have expired.
 func (g grounds) people(slot Slot) (grants []access.Grant) {
 	signing := g.approvals(certificateIssue)
 	deciding := min(g.approvals(slotSetMode), g.approvals(inviteAdd, trustSet), max(g.approvals(accountPut), signing))
@@ -65,13 +66,22 @@ func (g grounds) people(slot Slot) (grants []access.Grant) {
 		if a.Disabled {
 			continue
 		}
-		for _, r := range a.Roles {
-			switch {
-			case r.Role == SecurityOfficer:
-				grants = append(grants, access.Grant{Way: access.Officer, Name: name, Approvals: deciding})
-			case r.Role == CryptoOfficer && (len(r.Slots) == 0 || !g.removed && slices.Contains(r.Slots, slot.Label)):
-				grants = append(grants, access.Grant{Way: access.Role, Name: name, Approvals: signing, Barred: !slot.Partition.Admits(name)})
+		add := func(roles []RoleGrant, officer, role access.Way, grant access.Grant) {
+			for _, r := range roles {
+				switch {
+				case r.Role == SecurityOfficer:
+					grant.Way, grant.Approvals, grant.Barred = officer, deciding, false
+				case r.Role == CryptoOfficer && (len(r.Slots) == 0 || !g.removed && slices.Contains(r.Slots, slot.Label)):
+					grant.Way, grant.Approvals, grant.Barred = role, signing, !slot.Partition.Admits(name)
+				default:
+					continue
+				}
+				grants = append(grants, grant)
 			}
+		}
+		add(a.Roles, access.Officer, access.Role, access.Grant{Name: name})
+		for _, t := range a.APITokens {
+			add(a.RolesWith(t), access.APIOfficer, access.APIRole, access.Grant{Name: t.ID, Members: []string{name}, Until: t.Expires})
 		}
 	}
 	return grants

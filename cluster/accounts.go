@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,8 @@ type Account struct {
 	Factors
 	SessionEpoch uint64 `json:"session_epoch,omitempty"` // how often all sessions were ended: one from before is over
 	Locks        []Lock `json:"locks,omitempty"`         // by node
+
+	APITokens []APIToken `json:"api_tokens,omitempty" since:"4"` // oldest first
 }
 
 // RoleGrant is a role that an account has, for every slot or for some.
@@ -41,6 +44,15 @@ func (r RoleGrant) String() string {
 func perSlot(role string) bool { return role == CryptoOfficer || role == CryptoUser }
 
 func roleList(roles []string) string { return strings.Join(roles, ", ") }
+
+// describeRoles lists roles with their slots.
+func describeRoles(roles []RoleGrant) string {
+	words := make([]string, len(roles))
+	for i, r := range roles {
+		words[i] = r.String()
+	}
+	return cmp.Or(strings.Join(words, "; "), "no role")
+}
 
 // Has tells whether the account has a role, for at least one slot.
 func (a Account) Has(role string) bool {
@@ -112,14 +124,7 @@ func (c *PutAccount) describe() (string, string) {
 	if c.Disabled {
 		what += "disabled, "
 	}
-	roles := make([]string, len(c.Roles))
-	for i, r := range c.Roles {
-		roles[i] = r.String()
-	}
-	if len(roles) == 0 {
-		roles = []string{"no role"}
-	}
-	return "account/" + c.Name, clipTo(what+strings.Join(roles, "; "), maxText)
+	return "account/" + c.Name, clipTo(what+describeRoles(c.Roles), maxText)
 }
 
 func (c *PutAccount) validate() error {
@@ -174,6 +179,9 @@ func (c *PutAccount) apply(s *State, m Meta) error {
 	}
 	before := *s
 	s.Accounts = with(s.Accounts, c.Name, a)
+	if a.Disabled {
+		s.endAPITokens(m, "the account was disabled", c.Name)
+	}
 	return check(s.keepsApprovers(&before, c.Name), s.keepsCustodians(&before, c.Name))
 }
 
@@ -256,6 +264,7 @@ func (c *ResetPassword) apply(s *State, m Meta) error {
 	a.Hash, a.MustChange, a.TOTP, a.Locks, a.Given = c.Hash, true, TOTP{}, nil, s.given(m)
 	before := *s
 	s.Accounts = with(s.Accounts, c.Name, a)
+	s.endAPITokens(m, "the password of the account was reset", c.Name)
 	return s.keepsApprovers(&before, c.Name)
 }
 
@@ -280,6 +289,7 @@ func (c *RemoveAccount) apply(s *State, m Meta) error {
 		return err
 	}
 	before := *s
+	s.endAPITokens(m, "the account was removed", c.Name)
 	s.Accounts, s.Custodians = without(s.Accounts, c.Name), without(s.Custodians, c.Name)
 	s.deselect(c.Name)
 	return check(s.keepsApprovers(&before, c.Name), s.keepsCustodians(&before, c.Name))
@@ -294,17 +304,18 @@ func (s *State) ungrant(label string) {
 		if !slices.ContainsFunc(a.Roles, names) {
 			continue
 		}
-		var roles []RoleGrant
-		for _, r := range a.Roles {
-			if names(r) {
-				r.Slots = slices.DeleteFunc(slices.Clone(r.Slots), func(l string) bool { return l == label })
-				if len(r.Slots) == 0 {
-					continue
-				}
-			}
-			roles = append(roles, r)
-		}
-		a.Roles, a.Version = roles, s.Index
+		a.Roles, a.Version = withoutSlot(a.Roles, label), s.Index
 		s.Accounts = with(s.Accounts, name, a)
 	}
+}
+
+// withoutSlot returns the roles without a slot, and without those that were only for that slot.
+func withoutSlot(roles []RoleGrant, label string) (rest []RoleGrant) {
+	for _, r := range roles {
+		var named bool
+		if r.Slots, named = dropped(r.Slots, func(l string) bool { return l == label }); !named || len(r.Slots) > 0 {
+			rest = append(rest, r)
+		}
+	}
+	return rest
 }

@@ -28,7 +28,7 @@ func TestAlteredCommands(t *testing.T) {
 			for range 1 + random.IntN(3) {
 				alterField(random, reflect.ValueOf(cmd).Elem())
 			}
-			actors := []Actor{st.actor, console, {ByNode, st.node}}
+			actors := []Actor{st.actor, console, {Kind: ByNode, Name: st.node}}
 			if applyIfValid(t, s, step{st.node, actors[random.IntN(len(actors))], cmd}) {
 				applied++
 			}

@@ -54,7 +54,7 @@ const retryPause = 100 * time.Millisecond
 // Upgrade: not proposed. NeedsApproval: not done, and other people are asked to approve it. NoLeader: not done. Uncertain: may or may not be done; look before repeating it.
 // Behind: done, not seen here yet.
 func (c *Cluster) Apply(ctx context.Context, cmd Command, actor Actor) (uint64, error) {
-	if err := check(actor.validate(), cmd.validate(), c.State().Follows(cmd)); err != nil { // an older leader could not say who is too old
+	if err := check(actor.validate(), cmd.validate(), c.State().follows(cmd, actor)); err != nil { // an older leader could not say who is too old
 		return 0, asError(err)
 	}
 	data, err := json.Marshal(cmd)
@@ -240,7 +240,7 @@ func (c *Cluster) propose(ctx context.Context, p *part, r Request, from string) 
 	if err != nil {
 		return Answer{Error: asError(err)}
 	}
-	if err := check(checkBlob("request id", r.ID, maxRequestID), r.Actor.validate(), cmd.validate(), c.State().Follows(cmd)); err != nil {
+	if err := check(checkBlob("request id", r.ID, maxRequestID), r.Actor.validate(), cmd.validate(), c.State().follows(cmd, r.Actor)); err != nil {
 		return Answer{Error: asError(err)}
 	}
 	if _, alone := cmd.(*ForceRule); alone {

@@ -74,7 +74,7 @@ func (a Approval) Repeats() bool { return a.Kind == kindBeginAct }
 const kindBeginAct = "act.begin"
 
 // sameAsker tells whether m acts for whoever asked. At a console that is the node: names there are chosen
-// by whoever is root.
+// by whoever is root. A person also acts for their API tokens; a token acts only for itself.
 func (s *State) sameAsker(a Approval, actor Actor, node string) bool {
 	if a.Asker.Kind != actor.Kind {
 		return false
@@ -82,7 +82,7 @@ func (s *State) sameAsker(a Approval, actor Actor, node string) bool {
 	if actor.Kind == ByConsole {
 		return a.Node == node
 	}
-	return a.Asker.Name == actor.Name && s.Accounts[actor.Name].Created.Equal(a.Since)
+	return actor.speaksFor(a.Asker) && s.Accounts[actor.Name].Created.Equal(a.Since)
 }
 
 // actHash is the SHA-256 of everything that an act is: the cluster, the command with all its fields, and
@@ -127,7 +127,7 @@ func (s *State) counts(v Vote, a Approval, p Policy) bool {
 
 // eligible tells whether somebody may decide about an approval.
 func (s *State) eligible(account Account, a Approval, role string) bool {
-	if account.Disabled || account.MustChange || a.Asker == (Actor{ByAccount, account.Name}) || account.knownTo(a.Asker) {
+	if account.Disabled || account.MustChange || a.Asker.owner() == (Actor{Kind: ByAccount, Name: account.Name}) || account.knownTo(a.Asker) {
 		return false
 	}
 	return slices.ContainsFunc(account.Roles, func(r RoleGrant) bool {
@@ -200,7 +200,7 @@ func (s *State) passPolicies(cmd Command, m Meta) error {
 		e.Approval = a.ID
 		return e
 	}
-	s.endApproval(a, m, ApprovalUsed, "done by "+m.Actor.String())
+	s.endApproval(a, m, ApprovalUsed, "done by "+m.Actor.String()+m.Actor.Via())
 	return nil
 }
 
@@ -380,7 +380,7 @@ func (s *State) roomForApproval(m Meta) error {
 			if oldest == "" || a.Created.Before(s.Approvals[oldest].Created) {
 				oldest = id
 			}
-		case s.sameAsker(a, m.Actor, m.Node):
+		case s.sameAsker(a, m.Actor.owner(), m.Node):
 			mine++
 		}
 	}

@@ -227,7 +227,7 @@ func TestApprovalExpires(t *testing.T) {
 // A console asks as its node, whatever names its users have, and is under policies like people.
 func TestConsoleAsks(t *testing.T) {
 	s := underPolicy(t, asks("a", "node1", console, removal))
-	other := Actor{ByConsole, "somebody else"}
+	other := Actor{Kind: ByConsole, Name: "somebody else"}
 	_, err := try(t, s, step{"node1", other, removal})
 	wantCode(t, err, NeedsApproval)
 	if asError(err).Approval != "a" {

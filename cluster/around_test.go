@@ -112,6 +112,7 @@ func ways() map[string]way {
 		"a recovery code":                     {"node1", anna, testRecoveryCode("two", "one"), []string{recoveryCode, syncRelease, syncBuild, slotSetMode}},
 		"cards that open keys in backups":     {"node1", anna, &ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")}, []string{backupCards, syncRelease, syncBuild}},
 		"a policy":                            {"node1", anna, &SetPolicy{Act: "app.put", Needs: 1, Role: Auditor}, []string{policySet, "app.put"}},
+		"an API token":                        {"node1", anna, testAPIToken("anna", "ci"), []string{accountPut, factorCertified}},
 		"a policy removed":                    {"node1", anna, &RemovePolicy{Act: "app.put"}, []string{policySet, "app.put"}},
 	}
 }
@@ -125,8 +126,8 @@ var free = map[string]string{
 	"package.record": "the package was made, which is an act; none is recorded for a token that waits", "package.receipt": "what has arrived stays", "receipt.bring": "likewise",
 	"backup.card": "a card opens nothing before it is chosen", "backup.card-gone": "only one that opens nothing",
 	"backup.ask-cards": "what they open waits for backup.restore", "backup.read-card": "likewise",
-	"signing.revoke": "it takes something away",
-	"backup.plan":    "it says when, not what", "backup.create": "a backup says nothing without the recovery code", "backup.test": "it writes a line of text", "backup.drill": "nothing is restored", "backup.open": "what it opens waits for backup.restore",
+	"signing.revoke": "it takes something away", apiTokenRevoke: "likewise",
+	"backup.plan": "it says when, not what", "backup.create": "a backup says nothing without the recovery code", "backup.test": "it writes a line of text", "backup.drill": "nothing is restored", "backup.open": "what it opens waits for backup.restore",
 	escrowMaster: "each act that wraps a key for it names it", "escrow.activate": "likewise", "escrow.master-gone": "no key needs it", escrowPut: "the key was wrapped, which is an act; no copy is replaced that a policy guards",
 	restoreDismiss:  "it ends a warning",
 	"custodian.put": "one's own passphrase", "account.password": "one's own password", "account.unlock": "it takes the password", "account.end-sessions": "whoever has the password comes back",
@@ -187,7 +188,7 @@ func TestNoWayAroundPolicies(t *testing.T) {
 	for _, p := range policyActs { // a node that makes itself a seat, without an act
 		s := *base
 		s.Policies = map[string]Policy{p.Act: {Act: p.Act, Needs: 1, Role: Auditor}}
-		next := play(t, &s, step{"node4", Actor{ByNode, "node4"}, &PutSeat{Slot: "payments", Seat: testSeat("400")}})
+		next := play(t, &s, step{"node4", Actor{Kind: ByNode, Name: "node4"}, &PutSeat{Slot: "payments", Seat: testSeat("400")}})
 		if next.Slots["payments"].Takes("node4") {
 			t.Errorf("under a policy on %s a node has made itself a seat, and takes part", p.Act)
 		}

@@ -70,6 +70,14 @@ func (s *State) record(m Meta, e Entry) {
 	s.Audit = append(s.Audit, e)
 }
 
+// lastTime returns the time of the last audit entry, or zero if there is none.
+func (s *State) lastTime() time.Time {
+	if n := len(s.Audit); n > 0 {
+		return s.Audit[n-1].Time
+	}
+	return time.Time{}
+}
+
 // word fills in the Detail that is not replicated.
 func (e *Entry) word() {
 	if e.Reason != "" {

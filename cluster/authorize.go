@@ -10,6 +10,8 @@ import (
 type Actor struct {
 	Kind string `json:"kind"` // ByAccount, ByConsole or ByNode
 	Name string `json:"name"` // account name, user name on the node, or node name
+
+	Token string `json:"token,omitempty" since:"4"` // ID of the APIToken with which a program acts for the account
 }
 
 // Kinds of actors.
@@ -19,16 +21,33 @@ const (
 	ByNode    = "node"    // the daemon by itself
 )
 
-// String is how the actor shows up beside what it made.
+// String is how the actor shows up beside what it made. It leaves out the API token, so it must not be read back to act.
 func (a Actor) String() string { return a.Kind + "/" + a.Name }
+
+// Via returns the words that follow the name of an actor with an API token, with a leading space. It is empty for other actors.
+func (a Actor) Via() string {
+	if a.Token == "" {
+		return ""
+	}
+	return " with API token " + a.Token
+}
+
+// owner returns the actor without its API token: the person who answers for it.
+func (a Actor) owner() Actor { return Actor{Kind: a.Kind, Name: a.Name} }
+
+// speaksFor reports whether a is the other actor, or the person whose API token that is.
+func (a Actor) speaksFor(other Actor) bool { return a == other || a == other.owner() }
 
 // by reads what String wrote.
 func by(s string) Actor {
 	kind, name, _ := strings.Cut(s, "/")
-	return Actor{kind, name}
+	return Actor{Kind: kind, Name: name}
 }
 
 func (a Actor) validate() error {
+	if a.Token != "" {
+		return check(checkOneOf("kind of actor with an API token", a.Kind, ByAccount), checkAccountName(a.Name), checkAPITokenID(a.Token))
+	}
 	switch a.Kind {
 	case ByAccount:
 		return checkAccountName(a.Name)
@@ -78,6 +97,8 @@ const (
 	MayReport         Permission = "node.report"     // a node tells about itself
 	MayEndAct         Permission = "act.end"         // say how an act ended
 
+	MayRevokeTokens Permission = "api-tokens.revoke" // revoke one's own API tokens; a token, only itself
+
 	MayManagePolicies Permission = "policies.manage"    // say which acts need the approval of others
 	MayApprove        Permission = "approvals.decide"   // approve or reject; which requests, the policies say
 	MayWithdraw       Permission = "approvals.withdraw" // take one's own request back
@@ -98,6 +119,7 @@ type grant struct {
 	slots    bool     // it is about one slot at a time, so a role for some slots gives it for those
 	everyone bool     // every account, whatever its roles
 	operator bool     // also backup operators, whom refusals do not name
+	inPerson bool     // never with an API token
 	console  bool     // people at a node's console
 	node     bool     // a node's daemon by itself
 }
@@ -125,14 +147,16 @@ var grants = map[Permission]grant{
 	MayRestartApps:    {since: 1, roles: users, console: true, node: true},
 	MayView:           {since: 1, roles: Approvers(), some: true, operator: true, console: true},
 	MayExportAudit:    {since: 1, roles: []string{SecurityOfficer, Auditor}, console: true},
-	MayKeepAccount:    {since: 1, everyone: true, console: true}, // for its own account; for others', see State.own
+	MayKeepAccount:    {since: 1, everyone: true, inPerson: true, console: true}, // for its own account; for others', see State.own
 	MayTellSeat:       {since: 1, roles: officers, slots: true, console: true, node: true},
 	MayAdmit:          {since: 1, node: true},
 	MayReport:         {since: 1, node: true},
 	MayEndAct:         {since: 1, everyone: true, console: true, node: true},
 
+	MayRevokeTokens: {since: 4, everyone: true, console: true}, // for others', see RevokeAPIToken
+
 	MayManagePolicies: {since: 1, roles: []string{SecurityOfficer}, console: true},
-	MayApprove:        {since: 1, roles: Approvers(), some: true},
+	MayApprove:        {since: 1, roles: Approvers(), some: true, inPerson: true},
 	MayWithdraw:       {since: 1, roles: Approvers(), some: true, console: true},
 
 	MayManageBackups: {since: 3, roles: []string{SecurityOfficer}, console: true},
@@ -150,6 +174,9 @@ const AnySlot = "\x00"
 // slot is the label of the slot that the act is about, "" for an act that is not about one slot, or AnySlot.
 // The decision that counts is made when a command is applied, on every replica alike; the web layer asks
 // the same function first, to hide what would be refused.
+//
+// An actor with an API token needs the permission twice: for the account, and within the limits of the token. Authorize has no
+// clock, so it compares the expiry with the last audit entry. Callers that know the time also call CheckAPIToken.
 func Authorize(s *State, a Actor, node string, p Permission, slot string) error {
 	g, known := grants[p]
 	if !known {
@@ -164,6 +191,12 @@ func Authorize(s *State, a Actor, node string, p Permission, slot string) error 
 	if _, ok := s.Nodes[node]; !ok {
 		return refuse("not-a-member", node)
 	}
+	if p == MayEndAct { // an act ends even if its token has ended first
+		a = a.owner()
+	}
+	if err := s.CheckAPIToken(a, s.lastTime()); err != nil {
+		return err
+	}
 	switch a.Kind {
 	case ByConsole:
 		if g.console {
@@ -177,7 +210,10 @@ func Authorize(s *State, a Actor, node string, p Permission, slot string) error 
 			return nil
 		}
 	case ByAccount:
-		return s.authorizeAccount(a.Name, p, g, slot)
+		if err := s.authorizeAccount(a.Name, p, g, slot); err != nil || a.Token == "" {
+			return err
+		}
+		return s.authorizeAPIToken(a, p, g, slot)
 	}
 	return refuse("not-permitted", a, p)
 }
@@ -223,7 +259,7 @@ func (s *State) admits(account string, p Permission, slot string) error {
 	if p != MayManageSlots && p != MayManageKeys && p != MaySynchronize {
 		return nil
 	}
-	return s.Slots[slot].Refuses(Actor{ByAccount, account})
+	return s.Slots[slot].Refuses(Actor{Kind: ByAccount, Name: account})
 }
 
 // whose are the roles that give a permission.

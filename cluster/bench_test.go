@@ -23,7 +23,7 @@ func large(b *testing.B, n int) *State {
 			for k := i; k < min(i+maxReport, n); k++ {
 				c.Put = append(c.Put, testHeld(fmt.Sprintf("%064x", k)))
 			}
-			s = play(b, s, step{node, Actor{ByNode, node}, c})
+			s = play(b, s, step{node, Actor{Kind: ByNode, Name: node}, c})
 		}
 	}
 	return s
@@ -66,7 +66,7 @@ func planned(b *testing.B, slots int) (s *State, logged int) {
 					fp := sha256.Sum256(fmt.Append(nil, label, k))
 					c.Put = append(c.Put, Held{Fingerprint: hex.EncodeToString(fp[:]), Class: PrivateKey, Type: "EC P-256", ID: hex.EncodeToString(fp[:20]), Label: fmt.Sprintf("signer-%d", k), Extractable: true, Sensitive: true})
 				}
-				entry, err := encodeEntry(c, Meta{Time: epoch.Add(time.Duration(s.Index) * time.Second), Node: node, Actor: Actor{ByNode, node}})
+				entry, err := encodeEntry(c, Meta{Time: epoch.Add(time.Duration(s.Index) * time.Second), Node: node, Actor: Actor{Kind: ByNode, Name: node}})
 				if err != nil {
 					b.Fatal(err)
 				}

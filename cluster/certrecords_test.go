@@ -16,7 +16,7 @@ func certificateAct(id, name, key, kind string) *BeginAct {
 
 func keeps(node, as, der, next string) step {
 	r := CertificateRecord{Slot: "payments", Key: "key-1", As: as, DER: [][]byte{[]byte(der)}, Next: fmt.Sprintf("%x", sha256.Sum256([]byte(next)))}
-	return step{node, Actor{ByNode, node}, &KeepCertificate{r}}
+	return step{node, Actor{Kind: ByNode, Name: node}, &KeepCertificate{r}}
 }
 
 func keptTexts(s *State, as string) (list []string) {

@@ -20,12 +20,15 @@ func ChainStart(cluster string) string { return chainHash("start", cluster) }
 // Chained computes the Hash of e after an entry with the hash prev. It does not look at e.Hash, and of a refusal not at the
 // sentence, which each version has in its own words.
 func (e Entry) Chained(prev string) string {
-	var reason []string
+	var more []string
 	if e.Reason+e.Values != "" {
-		e.Detail, reason = "", []string{e.Reason, e.Values}
+		e.Detail, more = "", []string{e.Reason, e.Values}
+	}
+	if e.Actor.Token != "" { // the number of fields says which there are
+		more = append(more, e.Actor.Token)
 	}
 	return chainHash(append([]string{"entry", prev, strconv.FormatUint(e.Seq, 10), e.Time.UTC().Format(time.RFC3339Nano), e.Node,
-		e.Actor.Kind, e.Actor.Name, e.Act, e.Object, e.Result, e.Detail, e.ActID, e.Alert}, reason...)...)
+		e.Actor.Kind, e.Actor.Name, e.Act, e.Object, e.Result, e.Detail, e.ActID, e.Alert}, more...)...)
 }
 
 // chainHash is the SHA-256 of the fields, each preceded by its length as four bytes, big-endian, so that

@@ -42,7 +42,7 @@ func TestChain(t *testing.T) {
 
 // The bytes are those of AUDIT.md: written down here by hand.
 func TestChainBytes(t *testing.T) {
-	e := Entry{Seq: 7, Time: time.Date(2026, 3, 1, 12, 0, 0, 250_000_000, time.FixedZone("", 3600)), Node: "n", Actor: Actor{ByNode, "n"},
+	e := Entry{Seq: 7, Time: time.Date(2026, 3, 1, 12, 0, 0, 250_000_000, time.FixedZone("", 3600)), Node: "n", Actor: Actor{Kind: ByNode, Name: "n"},
 		Act: "a", Object: "o/é", Result: Done, Alert: AlertDenied, Hash: "not this"}
 	prefix := "\x00\x00\x00\x10keyferry-audit-1\x00\x00\x00\x05"
 	for _, c := range []struct{ got, bytes string }{
@@ -98,7 +98,7 @@ func TestAlerts(t *testing.T) {
 		return step{"node2", daemon2, &RecordNote{Actor: daemon2, Act: act, Object: "slot/payments", Result: Failed}}
 	}
 	for want, st := range map[string]step{
-		AlertDenied:      {"node1", Actor{ByAccount, "berta"}, &RemoveNode{Node: "node2"}},
+		AlertDenied:      {"node1", Actor{Kind: ByAccount, Name: "berta"}, &RemoveNode{Node: "node2"}},
 		AlertLockout:     note(NoteLocked),
 		AlertCodeDiffers: note(NoteCodeDiffers),
 		AlertTrail:       note(NoteAuditDiffers),
@@ -111,7 +111,7 @@ func TestAlerts(t *testing.T) {
 		checkChain(t, next)
 	}
 	waiting := asked(t)
-	for want, st := range map[string]step{AlertSelfApproval: vote("anna"), AlertMisuse: {"node1", Actor{ByAccount, "heidi"}, &Approve{ID: "a", Hash: testInvite(1)}}} {
+	for want, st := range map[string]step{AlertSelfApproval: vote("anna"), AlertMisuse: {"node1", Actor{Kind: ByAccount, Name: "heidi"}, &Approve{ID: "a", Hash: testInvite(1)}}} {
 		next, err := try(t, waiting, st)
 		if e := next.Audit[len(next.Audit)-1]; err == nil || e.Alert != want {
 			t.Errorf("%v: entry %+v, want the alert %s", err, e, want)
@@ -148,7 +148,7 @@ func TestCheckpointsAreBounded(t *testing.T) {
 	}
 	sign := func(node string, seq uint64) error {
 		c := SignAudit{Seq: seq, Hash: s.Audit[seq-1].Hash, Signer: signerOf(node), Statement: "eyJ.c.s"}
-		return c.apply(s, Meta{Time: epoch, Node: node, Actor: Actor{ByNode, node}})
+		return c.apply(s, Meta{Time: epoch, Node: node, Actor: Actor{Kind: ByNode, Name: node}})
 	}
 	if err := sign("node2", 5); err != nil {
 		t.Fatal(err)

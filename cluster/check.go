@@ -16,12 +16,13 @@ import (
 // must not come to another result because its version checks more.
 
 var (
-	namePattern    = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
-	accountPattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9._@-]{0,61}[a-z0-9])?$`)
-	tokenPattern   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9:+/=._-]{0,127}$`)
-	hashPattern    = regexp.MustCompile(`^[0-9a-f]{64}$`)
-	hexPattern     = regexp.MustCompile(`^([0-9a-f]{2})*$`)
-	argon2Pattern  = regexp.MustCompile(`^\$argon2id\$v=19\$m=[0-9]+,t=[0-9]+,p=[0-9]+\$[A-Za-z0-9+/]+\$[A-Za-z0-9+/]+$`)
+	namePattern     = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+	accountPattern  = regexp.MustCompile(`^[a-z0-9]([a-z0-9._@-]{0,61}[a-z0-9])?$`)
+	tokenPattern    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9:+/=._-]{0,127}$`)
+	apiTokenPattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.[a-z0-9]{8}$`)
+	hashPattern     = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	hexPattern      = regexp.MustCompile(`^([0-9a-f]{2})*$`)
+	argon2Pattern   = regexp.MustCompile(`^\$argon2id\$v=19\$m=[0-9]+,t=[0-9]+,p=[0-9]+\$[A-Za-z0-9+/]+\$[A-Za-z0-9+/]+$`)
 )
 
 // check runs its arguments in order and returns the first error.

@@ -232,7 +232,7 @@ func TestValidate(t *testing.T) {
 			t.Errorf("%q is refused: %v", target, err)
 		}
 	}
-	for _, a := range []Actor{{"account", "A"}, {"console", ""}, {"node", "a b"}, {"", "x"}, {"root", "root"}} {
+	for _, a := range []Actor{{Kind: "account", Name: "A"}, {Kind: "console", Name: ""}, {Kind: "node", Name: "a b"}, {Kind: "", Name: "x"}, {Kind: "root", Name: "root"}} {
 		wantCode(t, a.validate(), Invalid)
 	}
 }

@@ -49,7 +49,7 @@ func TestRefusalThroughFollower(t *testing.T) {
 		}
 		_, err = follower.Apply(t.Context(), &RemoveApp{Name: "NOT A NAME"}, anna)
 		wantCode(t, err, Invalid)
-		_, err = follower.Apply(t.Context(), putApp("x"), Actor{ByAccount, "nobody"})
+		_, err = follower.Apply(t.Context(), putApp("x"), Actor{Kind: ByAccount, Name: "nobody"})
 		wantCode(t, err, Denied)
 		w.check()
 	})
@@ -60,13 +60,13 @@ func TestForwardedIdentity(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(3)
 		leader, follower := w.leader(), w.follower()
-		r := Request{Kind: "node.connect", Actor: Actor{ByNode, leader.name}, Data: []byte(`{"status":"connected"}`)}
+		r := Request{Kind: "node.connect", Actor: Actor{Kind: ByNode, Name: leader.name}, Data: []byte(`{"status":"connected"}`)}
 		answer := leader.Answer(t.Context(), follower.name, r)
 		wantCode(t, answer.Error, Denied)
 		for _, r := range []Request{
 			{Kind: "node.connect", Actor: daemon1, Data: []byte(`{"status":"gone"}`)},
 			{Kind: "node.connect", Actor: daemon1, Data: []byte(`{"state":"connected"}`)},
-			{Kind: "node.connect", Actor: Actor{"root", "x"}, Data: []byte(`{"status":"connected"}`)},
+			{Kind: "node.connect", Actor: Actor{Kind: "root", Name: "x"}, Data: []byte(`{"status":"connected"}`)},
 		} {
 			wantCode(t, leader.Answer(t.Context(), follower.name, r).Error, Invalid)
 		}

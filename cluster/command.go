@@ -142,6 +142,9 @@ var kinds = map[string]kind{
 	"account.reset":    {func() Command { return new(ResetPassword) }, 1, MayManageAccounts, false},
 	"account.remove":   {func() Command { return new(RemoveAccount) }, 1, MayManageAccounts, false},
 
+	apiTokenCreate: {func() Command { return new(CreateAPIToken) }, 4, MayKeepAccount, false},
+	apiTokenRevoke: {func() Command { return new(RevokeAPIToken) }, 4, MayRevokeTokens, false},
+
 	"account.lock":         {func() Command { return new(ReportLock) }, 1, MayReport, true},
 	"account.unlock":       {func() Command { return new(UnlockAccount) }, 1, MayManageAccounts, false},
 	"account.end-sessions": {func() Command { return new(EndSessions) }, 1, MayKeepAccount, false},
@@ -185,7 +188,14 @@ type guarded interface {
 
 // authorize tells whether the actor of a command may do it, and knows what it replaces, before policies are asked.
 func (s *State) authorize(cmd Command, m Meta) error {
-	if err := Authorize(s, m.Actor, m.Node, permission(cmd), slotOf(cmd)); err != nil {
+	p := permission(cmd)
+	if err := s.CheckAPIToken(m.Actor, m.Time); err != nil && p != MayEndAct {
+		return err
+	}
+	if err := Authorize(s, m.Actor, m.Node, p, slotOf(cmd)); err != nil {
+		return err
+	}
+	if err := m.Actor.InPerson(); err != nil && setsCredential(cmd) {
 		return err
 	}
 	if c, ok := cmd.(guarded); ok {

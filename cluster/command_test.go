@@ -63,9 +63,9 @@ func TestRefusals(t *testing.T) {
 		"trust of an unknown node":    {step{"node1", anna, &SetTrust{Trusting: "node9", Trusted: "node1", Trust: true}}, NotFound, false},
 		"no trust to remove":          {step{"node1", anna, &SetTrust{Trusting: "node3", Trusted: "node2"}}, NotFound, false},
 		"serial used by another slot": {step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("100")}}, Conflict, false},
-		"report without a seat":       {step{"node3", Actor{ByNode, "node3"}, &ReportSeat{Slot: "payments", State: Down}}, NotFound, true},
+		"report without a seat":       {step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportSeat{Slot: "payments", State: Down}}, NotFound, true},
 		"report on an unknown slot":   {step{"node1", daemon1, &ReportSeat{Slot: "tls", State: Down}}, NotFound, true},
-		"keys without a seat":         {step{"node3", Actor{ByNode, "node3"}, &ReportKeys{Slot: "payments"}}, NotFound, true},
+		"keys without a seat":         {step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportKeys{Slot: "payments"}}, NotFound, true},
 		"unknown seat removed":        {step{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node3"}}, NotFound, false},
 		"unknown slot removed":        {step{"node1", anna, &RemoveSeat{Slot: "tls", Node: "node1"}}, NotFound, false},
 		"package twice":               {step{"node1", anna, &RecordPackage{Package: testPackage("pkg-1", "node2")}}, Conflict, false},
@@ -128,14 +128,14 @@ func TestAuthorization(t *testing.T) {
 	base := play(t, new(State), history()...)
 	actors := map[string]step{
 		"account":            {node: "node1", actor: anna},
-		"unknown account":    {node: "node1", actor: Actor{ByAccount, "berta"}},
+		"unknown account":    {node: "node1", actor: Actor{Kind: ByAccount, Name: "berta"}},
 		"console":            {node: "node1", actor: console},
 		"node":               {node: "node1", actor: daemon1},
 		"node for another":   {node: "node1", actor: daemon2},
 		"account, stranger":  {node: "node9", actor: anna},
 		"console, stranger":  {node: "node9", actor: console},
-		"stranger node":      {node: "node9", actor: Actor{ByNode, "node9"}},
-		"account named node": {node: "node1", actor: Actor{ByAccount, "node1"}},
+		"stranger node":      {node: "node9", actor: Actor{Kind: ByNode, Name: "node9"}},
+		"account named node": {node: "node1", actor: Actor{Kind: ByAccount, Name: "node1"}},
 	}
 	operators, nodes := []string{"account", "console"}, []string{"node"}
 	both := append(slices.Clone(operators), nodes...)
@@ -233,6 +233,9 @@ func TestAuthorization(t *testing.T) {
 		restoreDismiss: {&DismissItem{Item: ItemNodes, Reason: "one is enough"}, operators},
 		restoreFinish:  {&FinishRestore{}, nodes},
 
+		apiTokenCreate: {testAPIToken("anna", "ci"), []string{"account"}},
+		apiTokenRevoke: {&RevokeAPIToken{Account: "otto", ID: "ci.00000000"}, operators},
+
 		"account.lock":         {&ReportLock{Name: "anna", Tries: 10, Until: epoch.Add(time.Hour)}, nodes},
 		"account.unlock":       {&UnlockAccount{Name: "otto"}, operators},
 		"account.end-sessions": {&EndSessions{Name: "otto"}, operators},
@@ -287,7 +290,7 @@ func TestAuthorizeAtIndex(t *testing.T) {
 	s := play(t, new(State), founding()...)
 	s = play(t, s,
 		step{"node1", anna, &PutAccount{Name: "berta", Hash: testHash, Roles: everyRole, New: true}},
-		step{"node1", Actor{ByAccount, "berta"}, &RemoveAccount{Name: "anna"}})
+		step{"node1", Actor{Kind: ByAccount, Name: "berta"}, &RemoveAccount{Name: "anna"}})
 	_, err := try(t, s, step{"node1", anna, &RemoveAccount{Name: "berta"}})
 	wantCode(t, err, Denied)
 }

@@ -45,7 +45,7 @@ func compare(before, after *State) (changes []access.Change) {
 func changedGrounds(was, is grounds) (grounds, grounds) {
 	if sameMap(was.policies, is.policies) { // they count for every account
 		was.accounts, is.accounts = differing(was.accounts, is.accounts, func(a, b Account) bool {
-			return a.Disabled == b.Disabled && slices.EqualFunc(a.Roles, b.Roles, sameGrant)
+			return a.Disabled == b.Disabled && slices.EqualFunc(a.Roles, b.Roles, sameGrant) && reflect.DeepEqual(a.APITokens, b.APITokens)
 		})
 	}
 	was.apps, is.apps = differing(was.apps, is.apps, func(a, b App) bool { return reflect.DeepEqual(a, b) })

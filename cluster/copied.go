@@ -54,6 +54,11 @@ func unexplained(old, now *State) (changed []string) {
 	}
 	differ("policy", deciding(old.Policies, func(p Policy) any { return p }), deciding(now.Policies, func(p Policy) any { return p }))
 	differ("account", deciding(old.Accounts, power), deciding(now.Accounts, power))
+	for _, name := range sorted(now.Accounts) {
+		if object := "account/" + name; !told[object] && !slices.Contains(changed, object) && gainsAPIToken(old.Accounts[name], now.Accounts[name]) {
+			changed = append(changed, object)
+		}
+	}
 	differ("node", deciding(old.Nodes, func(n Node) any { return n.Key }), deciding(now.Nodes, func(n Node) any { return n.Key }))
 	if owner := "owner/" + CertificateHash(now.Cluster.Owner); !bytes.Equal(old.Cluster.Owner, now.Cluster.Owner) && !told[owner] {
 		changed = append(changed, owner)
@@ -96,6 +101,15 @@ func power(a Account) any {
 		ways[c.Fingerprint] = true
 	}
 	return []any{a.Created, a.Hash, a.Disabled, fmt.Sprint(a.Roles), ways}
+}
+
+// gainsAPIToken reports whether an account has a token that is new or wider than before. Expired ones go without an entry.
+func gainsAPIToken(old, now Account) bool {
+	return slices.ContainsFunc(now.APITokens, func(t APIToken) bool {
+		was, _ := old.APIToken(t.ID)
+		wider := func(role string) bool { return widens(Account{Roles: now.RolesWith(was)}, now.RolesWith(t), role) }
+		return was.Hash != t.Hash || !was.Expires.Equal(t.Expires) || slices.ContainsFunc(Roles(), wider)
+	})
 }
 
 func deciding[T any](from map[string]T, part func(T) any) map[string]any {

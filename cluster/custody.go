@@ -111,7 +111,7 @@ func (s *State) mayHold(slot, account string) error {
 		return refuse("no-custodian-key", account)
 	}
 	for _, node := range sorted(s.Nodes) { // any member will do: roles are the same on all
-		return Authorize(s, Actor{ByAccount, account}, node, MayActivate, slot)
+		return Authorize(s, Actor{Kind: ByAccount, Name: account}, node, MayActivate, slot)
 	}
 	return nil
 }

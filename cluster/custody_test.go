@@ -13,7 +13,7 @@ const testSealed = "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$c2VhbGVk"
 func custodians(names ...string) []step {
 	var steps []step
 	for _, name := range names {
-		a := Actor{ByAccount, name}
+		a := Actor{Kind: ByAccount, Name: name}
 		if name != "anna" {
 			steps = append(steps, step{"node1", anna, &PutAccount{Name: name, Hash: testHash, Roles: []RoleGrant{{Role: CryptoUser}}, New: true}})
 		}
@@ -189,7 +189,7 @@ func TestCustodiansAreKept(t *testing.T) {
 			t.Errorf("%s, and refused: the custodian is gone", name)
 		}
 	}
-	clara := Actor{ByAccount, "clara"}
+	clara := Actor{Kind: ByAccount, Name: "clara"}
 	next, err := try(t, s, step{"node1", clara, &PutCustodian{Account: "clara", Key: "key-new", Public: []byte{4, 2}, Sealed: testSealed}})
 	wantCode(t, err, Conflict)
 	if next.Custodians["clara"].Key != "key-clara" {
@@ -198,7 +198,7 @@ func TestCustodiansAreKept(t *testing.T) {
 	s = play(t, s, step{"node1", clara, &PutCustodian{Account: "clara", Key: "key-clara", Sealed: testSealed + "AA"}}) // another passphrase takes nothing away
 	// A new account with an old name does not get the old share.
 	s = play(t, s, custodians("dora")...)
-	s = play(t, s, step{"node1", Actor{ByAccount, "dora"}, &PutCustodian{Account: "dora", Key: "key-new", Public: []byte{4, 2}, Sealed: testSealed}})
+	s = play(t, s, step{"node1", Actor{Kind: ByAccount, Name: "dora"}, &PutCustodian{Account: "dora", Key: "key-new", Public: []byte{4, 2}, Sealed: testSealed}})
 	wantCode(t, s.Holds("payments", "dora", p), Conflict)
 }
 
@@ -232,7 +232,7 @@ func TestSharedTokensAreKept(t *testing.T) {
 
 func TestPutCustodian(t *testing.T) {
 	s := paidUp(t)
-	berta := Actor{ByAccount, "berta"}
+	berta := Actor{Kind: ByAccount, Name: "berta"}
 	old := s.Custodians["berta"]
 	s = play(t, s, step{"node2", berta, &PutCustodian{Account: "berta", Key: old.Key, Sealed: testSealed + "AA"}})
 	if c := s.Custodians["berta"]; c.Key != old.Key || !slices.Equal(c.Public, old.Public) || !c.Changed.After(old.Changed) || !c.Created.Equal(old.Created) {

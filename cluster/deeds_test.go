@@ -50,9 +50,9 @@ func (d deed) command(s *State) (cmd Command, by Actor, at string) {
 	case d.noun == "seat":
 		return &PutSeat{Slot: name, Seat: testSeat(name)}, anna, d.home()
 	case d.noun == "key" && d.undo:
-		return &ReportKeys{Slot: "payments", Remove: []string{name}}, Actor{ByNode, d.home()}, d.home()
+		return &ReportKeys{Slot: "payments", Remove: []string{name}}, Actor{Kind: ByNode, Name: d.home()}, d.home()
 	case d.noun == "key":
-		return &ReportKeys{Slot: "payments", Put: []Held{testHeld(name)}}, Actor{ByNode, d.home()}, d.home()
+		return &ReportKeys{Slot: "payments", Put: []Held{testHeld(name)}}, Actor{Kind: ByNode, Name: d.home()}, d.home()
 	case d.noun == "package":
 		p := testPackage(name, deed{n: d.n + 1}.home())
 		p.Expires = time.Now().Add(7 * 24 * time.Hour)

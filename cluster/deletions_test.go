@@ -18,18 +18,18 @@ func zones(t *testing.T, keys ...string) *State {
 	s = play(t, s, step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("100")}}, step{"node2", anna, &PutSeat{Slot: "zones", Seat: testSeat("200")}},
 		step{"node3", anna, &PutSeat{Slot: "zones", Seat: testSeat("300")}}, step{"node1", anna, &SetSync{Slot: "zones", Sync: SyncPolicy{Mode: Automatic, Deletions: 10}}})
 	for _, node := range []string{"node1", "node2", "node3"} {
-		s = play(t, s, step{node, Actor{ByNode, node}, &ReportKeys{Slot: "zones", Put: held, Complete: true}})
+		s = play(t, s, step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: held, Complete: true}})
 	}
 	return s
 }
 
 // deletes is a node's report that a program has deleted keys there.
 func deletes(node string, keys ...string) step {
-	return step{node, Actor{ByNode, node}, &ReportKeys{Slot: "zones", Remove: keys, Deleted: keys, Complete: true}}
+	return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Remove: keys, Deleted: keys, Complete: true}}
 }
 
 func follows(node, key string) step {
-	return step{node, Actor{ByNode, node}, &FollowDeletion{Slot: "zones", Key: key}}
+	return step{node, Actor{Kind: ByNode, Name: node}, &FollowDeletion{Slot: "zones", Key: key}}
 }
 
 // clockOf is when the last entry was applied.
@@ -65,7 +65,7 @@ func TestDeletionFollows(t *testing.T) {
 		t.Fatalf("ordered %v: %+v", ordered, d)
 	}
 	for _, node := range []string{"node2", "node3"} {
-		s = play(t, s, step{node, Actor{ByNode, node}, &ReportDestroyed{Slot: "zones", Key: "ksk"}}, step{node, Actor{ByNode, node}, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
+		s = play(t, s, step{node, Actor{Kind: ByNode, Name: node}, &ReportDestroyed{Slot: "zones", Key: "ksk"}}, step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
 	}
 	if d, _ := s.Destruction("zones", "ksk"); d.Open() != 0 || len(s.Keys["zones"]["node2"].Gone) != 0 {
 		t.Errorf("%d nodes are left, gone %v", d.Open(), s.Keys["zones"]["node2"].Gone)
@@ -86,7 +86,7 @@ func TestDeletionStays(t *testing.T) {
 	deleted := play(t, zones(t, "ksk", "zsk"), deletes("node1", "ksk"))
 	policy := func(p SyncPolicy) step { return step{"node1", anna, &SetSync{Slot: "zones", Sync: p}} }
 	put := func(node, fp string) step {
-		return step{node, Actor{ByNode, node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld(fp)}, Complete: true}}
+		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld(fp)}, Complete: true}}
 	}
 	for name, s := range map[string]*State{
 		"the node does not say that it was deleted": play(t, zones(t, "ksk"), step{"node1", daemon1, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}}),
@@ -192,7 +192,7 @@ func TestDeletedKeyAgain(t *testing.T) {
 	s := play(t, later(t, play(t, zones(t, "ksk", "zsk"), deletes("node1", "ksk")), 10), follows("node1", "ksk"),
 		step{"node2", daemon2, &ReportDestroyed{Slot: "zones", Key: "ksk"}}, step{"node2", daemon2, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
 	put := func(node string) step {
-		return step{node, Actor{ByNode, node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}}
+		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}}
 	}
 	for _, node := range []string{"node1", "node2"} {
 		if _, ordered := play(t, s, put(node)).Destruction("zones", "ksk"); ordered {

@@ -75,7 +75,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		}
 	case *AddCertificate:
 		switch {
-		case actor == Actor{ByAccount, c.Name}:
+		case actor == Actor{Kind: ByAccount, Name: c.Name}:
 		case len(s.Accounts[c.Name].Roles) > 0:
 			return []string{accountPut, accountReset}
 		case s.Protocol() >= protocolAccess:

@@ -121,7 +121,7 @@ func TestVerifiedCopies(t *testing.T) {
 			line, refused := strings.CutPrefix(line, "!")
 			words := strings.Fields(line)
 			node, which := "node"+words[0], words[len(words)-1]
-			st := step{node: node, actor: Actor{ByNode, node}}
+			st := step{node: node, actor: Actor{Kind: ByNode, Name: node}}
 			switch words[1] {
 			case "holds":
 				st.cmd = &ReportKeys{Slot: "vault", Put: []Held{testHeld("master-1")}}

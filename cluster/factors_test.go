@@ -132,7 +132,7 @@ func TestPasskeyCounter(t *testing.T) {
 func TestLocks(t *testing.T) {
 	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
 	lock := func(node string, after time.Duration) step {
-		return step{node, Actor{ByNode, node}, &ReportLock{Name: "anna", Tries: 10, Until: epoch.Add(after)}}
+		return step{node, Actor{Kind: ByNode, Name: node}, &ReportLock{Name: "anna", Tries: 10, Until: epoch.Add(after)}}
 	}
 	s = play(t, s, lock("node2", time.Hour), lock("node1", time.Hour), lock("node1", 2*time.Hour))
 	locks := s.Accounts["anna"].Locks

@@ -84,10 +84,10 @@ var paymentsOnly = []RoleGrant{{Role: CryptoOfficer, Slots: []string{"payments"}
 
 // Actors of the test histories.
 var (
-	anna    = Actor{ByAccount, "anna"}
-	console = Actor{ByConsole, "root"}
-	daemon1 = Actor{ByNode, "node1"}
-	daemon2 = Actor{ByNode, "node2"}
+	anna    = Actor{Kind: ByAccount, Name: "anna"}
+	console = Actor{Kind: ByConsole, Name: "root"}
+	daemon1 = Actor{Kind: ByNode, Name: "node1"}
+	daemon2 = Actor{Kind: ByNode, Name: "node2"}
 )
 
 // step is one entry of a test history.
@@ -110,7 +110,7 @@ func admission(name string, n int) []step {
 	return []step{
 		{"node1", anna, &AddInvite{Hash: testInvite(n), Seconds: 3600}},
 		{"node1", daemon1, &AdmitNode{Invite: testInvite(n), Node: testNode(name)}},
-		{name, Actor{ByNode, name}, &ConnectNode{Status: Connected}},
+		{name, Actor{Kind: ByNode, Name: name}, &ConnectNode{Status: Connected}},
 	}
 }
 
@@ -181,8 +181,8 @@ func testDatum(value string) Datum {
 // forcing leaves everybody but node1 behind.
 func forcing() []step {
 	return []step{
-		{"node8", Actor{ByNode, "node8"}, &PutSeat{Slot: "gone", Seat: testSeat("800")}},
-		{"node8", Actor{ByNode, "node8"}, &ReportKeys{Slot: "gone", Put: []Held{testHeld("key-gone")}}},
+		{"node8", Actor{Kind: ByNode, Name: "node8"}, &PutSeat{Slot: "gone", Seat: testSeat("800")}},
+		{"node8", Actor{Kind: ByNode, Name: "node8"}, &ReportKeys{Slot: "gone", Put: []Held{testHeld("key-gone")}}},
 		{"node1", console, &ForceRule{Generation: "generation-2", Agreed: []Vote{{Account: "anna", Since: epoch, Node: "node1", Time: epoch}}}},
 	}
 }
@@ -230,7 +230,7 @@ func deletionHistory() []step {
 // succession replaces owner and identity keys after history: one owner whole, and then of each what is under way.
 func succession() []step {
 	under := func(node, owner, name string) step {
-		return step{node, Actor{ByNode, node}, &CertifyUnder{Owner: CertificateHash(identityOf(owner).Raw), Identity: identityOf(name).Raw, Key: KeyHash(identityOf(name))}}
+		return step{node, Actor{Kind: ByNode, Name: node}, &CertifyUnder{Owner: CertificateHash(identityOf(owner).Raw), Identity: identityOf(name).Raw, Key: KeyHash(identityOf(name))}}
 	}
 	return slices.Concat([]step{{"node1", anna, &SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 1}},
 		{"node1", anna, &SetPartition{Slot: "payments", Name: "Zahlungen", Uses: []string{UseCA, UseNewCA, UseOther}, Accounts: SelectedAccounts, Selected: []string{"vera", "anna"}}}}, theft(), backupHistory(), signingHistory(), escrowHistory(), []step{
@@ -249,7 +249,7 @@ func succession() []step {
 		{"node3", daemon3, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-7")}}},
 		{"node3", daemon3, &ReportKeys{Slot: "payments", Remove: []string{"key-7"}}},
 		{"node3", daemon3, &LeaveSlot{Slot: "payments", Serial: "300"}},
-	}, keylessHistory(), signedHistory())
+	}, keylessHistory(), apiTokenHistory(), signedHistory())
 }
 
 // backupHistory has a recovery code, and a node that has stored a backup and not the next.
@@ -281,6 +281,24 @@ func signingHistory() []step {
 	}
 }
 
+// apiTokenHistory has an API token that has done something.
+func apiTokenHistory() []step {
+	return []step{
+		{"node1", anna, testAPIToken("anna", "ci", paymentsOnly[0])},
+		{"node1", viaToken("anna", "ci"), &BeginAct{ID: "act-ci", Act: "slot.activate", Object: "slot/payments", Slot: "payments", Permission: MayActivate}},
+	}
+}
+
+// testAPIToken creates a token that is valid for a day, and viaToken is who acts with it.
+func testAPIToken(account, name string, roles ...RoleGrant) *CreateAPIToken {
+	id := viaToken(account, name).Token
+	return &CreateAPIToken{Account: account, ID: id, Hash: CertificateHash([]byte(id)), Roles: roles, Expires: epoch.AddDate(0, 0, 1)}
+}
+
+func viaToken(account, name string) Actor {
+	return Actor{Kind: ByAccount, Name: account, Token: name + "." + CertificateHash([]byte(account))[:8]}
+}
+
 // testClient is a good SigningClient called name.
 func testClient(name string) SigningClient {
 	return SigningClient{Name: name, Slot: "payments", Keys: []string{"ca-2026"}, Uses: []string{UseCA, UseOther}, Token: CertificateHash([]byte(name)), Until: epoch.AddDate(1, 0, 0), PerMinute: 60}
@@ -295,9 +313,9 @@ func theft() []step {
 	listed := testPackage("pkg-4", "node2", "node4")
 	listed.Listed = epoch
 	return append(admission("node4", 44),
-		step{"node4", Actor{ByNode, "node4"}, &PutSeat{Slot: "payments", Seat: testSeat("400")}},
+		step{"node4", Actor{Kind: ByNode, Name: "node4"}, &PutSeat{Slot: "payments", Seat: testSeat("400")}},
 		step{"node1", anna, &AdmitSeat{Slot: "payments", Node: "node4", Serial: "400"}},
-		step{"node4", Actor{ByNode, "node4"}, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-1"), testHeld("key-4")}, Complete: true}},
+		step{"node4", Actor{Kind: ByNode, Name: "node4"}, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-1"), testHeld("key-4")}, Complete: true}},
 		step{"node1", anna, &RecordPackage{Package: listed}},
 		step{"node1", anna, &RecordPackage{Package: restoredPackage("key-1")}},
 		step{"node1", anna, &RemoveNode{Node: "node4", Stolen: true}},
@@ -309,7 +327,7 @@ func theft() []step {
 func signerOf(node string) string { return CertificateHash(testNode(node).Identity) }
 
 // as makes an actor of an account.
-func as(name string) Actor { return Actor{ByAccount, name} }
+func as(name string) Actor { return Actor{Kind: ByAccount, Name: name} }
 
 // person makes an account that is there.
 func person(name string, roles ...RoleGrant) step {

@@ -103,6 +103,7 @@ func (c *ForceRule) apply(s *State, m Meta) error {
 	if s.Protocol() >= protocolNamesakes { // the others may have used them, or be stolen
 		s.dropInvites(Invite.open)
 	}
+	s.endAPITokens(m, "node "+m.Node+" continues alone", sorted(s.Accounts)...) // it may have missed a revocation
 	s.Cluster.Generation = c.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
 	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]

@@ -34,7 +34,7 @@ func (a Account) knownTo(who Actor) bool {
 // Foreign are the certificates that somebody else has added to the account.
 func (a Account) Foreign() []ClientCertificate {
 	return slices.DeleteFunc(slices.Clone(a.Certificates), func(c ClientCertificate) bool {
-		return c.By == "" || c.By == Actor{ByAccount, a.Name}.String()
+		return c.By == "" || c.By == Actor{Kind: ByAccount, Name: a.Name}.String()
 	})
 }
 

@@ -31,7 +31,7 @@ func TestGuardedSlot(t *testing.T) {
 		"guarded by people":                        {Manual, Manual, carl, true},
 		"guarded by people, and the node has it":   {Manual, Generated, carl, true},
 		"guarded, by somebody who decides on them": {Manual, Manual, anna, false},
-		"guarded, by a node":                       {Manual, Generated, Actor{ByNode, "node3"}, true},
+		"guarded, by a node":                       {Manual, Generated, Actor{Kind: ByNode, Name: "node3"}, true},
 		"kept by nodes":                            {Generated, Generated, carl, false},
 		"kept by nodes, and then by him":           {Generated, Manual, carl, true},
 		"kept by nodes, and then as decided":       {Generated, Manual, anna, false},
@@ -55,7 +55,7 @@ func TestGuardedSlot(t *testing.T) {
 			if !c.waits {
 				return
 			}
-			s = play(t, s, step{"node3", Actor{ByNode, "node3"}, &ReportSeat{Slot: "rootca", State: Active}}, step{"node3", c.by, &PutSeat{Slot: "rootca", Seat: seat}})
+			s = play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportSeat{Slot: "rootca", State: Active}}, step{"node3", c.by, &PutSeat{Slot: "rootca", Seat: seat}})
 			if s.Slots["rootca"].Takes("node3") {
 				t.Error("the node tells of its token again, and takes part")
 			}
@@ -95,7 +95,7 @@ func TestCustodiansLetIn(t *testing.T) {
 	s = play(t, s, step{"node3", as("carl"), &PutSeat{Slot: "rootca", Seat: manualSeat("300")}})
 	s = play(t, s, custodians("frida", "greta")...)
 	claims := sharedSeat("300", 1)
-	if next := play(t, s, step{"node3", Actor{ByNode, "node3"}, &PutSeat{Slot: "rootca", Seat: claims}}); next.Slots["rootca"].Takes("node3") {
+	if next := play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &PutSeat{Slot: "rootca", Seat: claims}}); next.Slots["rootca"].Takes("node3") {
 		t.Error("a node says that it has a shared code, and takes part")
 	}
 	split := testSplit(1, 2, "frida", "greta")
@@ -104,7 +104,7 @@ func TestCustodiansLetIn(t *testing.T) {
 	if s.Slots["rootca"].Takes("node3") {
 		t.Error("the token has carl's code, and takes part")
 	}
-	if s = play(t, s, step{"node3", Actor{ByNode, "node3"}, &PutSeat{Slot: "rootca", Seat: claims}}); !s.Slots["rootca"].Takes("node3") {
+	if s = play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &PutSeat{Slot: "rootca", Seat: claims}}); !s.Slots["rootca"].Takes("node3") {
 		t.Errorf("the token has the custodians' code: %+v", s.Slots["rootca"].Seats["node3"])
 	}
 }

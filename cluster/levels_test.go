@@ -86,7 +86,7 @@ func TestLevelIsOfToken(t *testing.T) {
 func TestLevelLetsCertificatesPass(t *testing.T) {
 	s := play(t, guardedSlot(t, Generated), step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}},
 		step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 3}},
-		step{"node3", Actor{ByNode, "node3"}, &ReportKeys{Slot: "rootca", Put: []Held{testHeld("key-1")}, Complete: true}})
+		step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportKeys{Slot: "rootca", Put: []Held{testHeld("key-1")}, Complete: true}})
 	s = play(t, s, step{"node1", anna, &RecordPackage{Package: rootPackage(false)}})
 	if why := s.Slots["rootca"].TooLow("node1", "node3"); why != fmt.Sprintf(refusals["level-missing"].text, "rootca", "node1", "3", "node3") {
 		t.Error(why)

@@ -90,6 +90,16 @@ const (
 	maxClientYears = 5
 	maxPerMinute   = 1_000_000
 
+	// maxOwnAPITokens bounds the API tokens of one account, and maxAPITokens those of all: each request is compared with every one.
+	// With maxAPITokenSlots in each role, an account stays within maxRecord.
+	maxOwnAPITokens  = 20
+	maxAPITokens     = 500
+	maxAPITokenSlots = 100
+
+	// maxAPITokenLife is a year, even a leap year. An expired token is kept for keepExpiredAPITokens, so that its user is told why it fails.
+	maxAPITokenLife      = 366 * 24 * time.Hour
+	keepExpiredAPITokens = 30 * 24 * time.Hour
+
 	// MaxSignedKeys bounds the audit entries of one hour, program and node.
 	MaxSignedKeys = 20
 

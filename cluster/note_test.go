@@ -8,7 +8,7 @@ import (
 // A note names the person, not the node that tells of them.
 func TestRecordNote(t *testing.T) {
 	s := play(t, new(State), history()...)
-	for _, actor := range []Actor{anna, {ByAccount, "removed"}, console, daemon2} {
+	for _, actor := range []Actor{anna, {Kind: ByAccount, Name: "removed"}, console, daemon2} {
 		next := play(t, s, step{"node2", daemon2, &RecordNote{Actor: actor, Act: NoteLoginRefused, Object: "account/anna", Result: Refused, Detail: "wrong password"}})
 		e := next.Audit[len(next.Audit)-1]
 		if len(next.Audit) != len(s.Audit)+1 || e.Actor != actor || e.Node != "node2" || e.Act != NoteLoginRefused || e.Result != Refused || e.Detail != "wrong password" {
@@ -44,7 +44,7 @@ func TestNotesAreBounded(t *testing.T) {
 // What was done is recorded, whatever became of its actor meanwhile.
 func TestRecordAct(t *testing.T) {
 	base := play(t, new(State), history()...)
-	otto := Actor{ByAccount, "otto"} // disabled
+	otto := Actor{Kind: ByAccount, Name: "otto"} // disabled
 	begin := BeginAct{ID: "act-7", Act: "slot.activate", Object: "slot/payments", Slot: "payments", Permission: MayActivate}
 	covered := play(t, base)
 	covered.Policies = with(covered.Policies, "slot.activate", Policy{Act: "slot.activate", Needs: 1, Role: Auditor})
@@ -55,7 +55,7 @@ func TestRecordAct(t *testing.T) {
 	}{
 		"as ever":          {base, anna, ""},
 		"disabled":         {base, otto, AlertDenied},
-		"gone":             {base, Actor{ByAccount, "removed"}, AlertDenied},
+		"gone":             {base, Actor{Kind: ByAccount, Name: "removed"}, AlertDenied},
 		"under a policy":   {covered, anna, ""},
 		"at a console":     {base, console, ""},
 		"by a daemon, bad": {base, daemon2, AlertDenied}, // nodes do not open slots with MayActivate

@@ -52,10 +52,15 @@ func (s *State) Older() []string {
 
 // Follows refuses a command that some member's program would not understand.
 func (s *State) Follows(cmd Command) error {
+	return s.follows(cmd, Actor{})
+}
+
+// follows is Follows for a command together with its actor.
+func (s *State) follows(cmd Command, actor Actor) error {
 	if s.Protocol() >= Protocol {
 		return nil // as long as nobody upgrades
 	}
-	need := protocol(cmd)
+	need := max(protocol(cmd), fieldsSince(reflect.ValueOf(actor)))
 	for _, name := range sorted(s.Nodes) {
 		if n := s.Nodes[name]; n.Protocol < need {
 			return errorf(Upgrade, "node %q runs an older program (%s), which does not know this yet, and must be upgraded first", name, n.Version)

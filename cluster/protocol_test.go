@@ -23,7 +23,7 @@ func TestUpgrade(t *testing.T) {
 					t.Helper()
 					for _, name := range order {
 						keys++
-						h, self := testHeld(fmt.Sprintf("key-%d", keys)), Actor{ByNode, name}
+						h, self := testHeld(fmt.Sprintf("key-%d", keys)), Actor{Kind: ByNode, Name: name}
 						seat := testSeat(name)
 						w.nodes[name].State().Spare(&h)
 						w.nodes[name].State().Spare(&seat.CodeFacts)
@@ -47,7 +47,7 @@ func TestUpgrade(t *testing.T) {
 					w.protocol = protocol
 					w.start(name, false)
 					w.leader()
-					w.apply(name, &SetNode{Node: w.testNode(name)}, Actor{ByNode, name})
+					w.apply(name, &SetNode{Node: w.testNode(name)}, Actor{Kind: ByNode, Name: name})
 				}
 				works()
 				replace(order[0], Protocol)

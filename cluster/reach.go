@@ -47,6 +47,8 @@ func ownActs(cmd Command) []string {
 		return []string{syncRelease, syncBuild}
 	case *RestoreKeys:
 		return []string{keysRestore, syncRelease, syncBuild}
+	case *CreateAPIToken: // one more holder of the account's rights, who needs no password
+		return []string{accountPut, factorCertified}
 	case *AddInvite: // a new node is trusted by all
 		return []string{inviteAdd, trustSet}
 	}
@@ -63,7 +65,7 @@ func (s *State) makesApprover(cmd Command, actor Actor, role string) bool {
 	case *ResetPassword:
 		return s.Accounts[c.Name].Has(role)
 	case *AddCertificate:
-		return actor != Actor{ByAccount, c.Name} && s.Accounts[c.Name].Has(role)
+		return actor != Actor{Kind: ByAccount, Name: c.Name} && s.Accounts[c.Name].Has(role)
 	}
 	return false
 }

@@ -48,6 +48,20 @@ var refusals = map[string]refusal{
 	"certificate-expired":    {Expired, "the certificate expired on %s: use a current one"},
 	"no-factor":              {NotFound, "the account %q has no such %s"},
 
+	// API tokens.
+	"api-token-revoked":   {Denied, "the API token %q was revoked: create a new one"},
+	"api-token-expired":   {Denied, "the API token %q expired at %s: create a new one"},
+	"api-token-limited":   {Denied, "the API token %[1]q is limited to %[3]s, which does not allow this: use a token with the role for it"},
+	"api-token-in-person": {Denied, "the API token %q cannot do this, because tokens never approve and never manage credentials: log in and do it in person"},
+	"api-token-role":      {Denied, "the account %q does not have the role %s, so its API token cannot have it"},
+	"api-token-exists":    {Conflict, "this API token already exists"},
+	"api-token-name":      {Conflict, "the account %q already has an API token %q: choose another name, or revoke that token"},
+	"api-token-past":      {Expired, "the API token would have expired at %s: choose a later time"},
+	"api-token-long":      {Invalid, "an API token is valid for at most a year: choose an earlier time"},
+	"own-api-tokens-full": {Full, "the account %q has %s API tokens, which is the maximum: revoke one first"},
+	"api-tokens-full":     {Full, "there are %s API tokens, which is the maximum: revoke one first"},
+	"no-api-token":        {NotFound, "the account %q has no API token %q: it may have been revoked already"},
+
 	// The checklist after a restore.
 	"no-checklist":      {Conflict, "no checklist is open: the restore is finished, or the cluster was not restored"},
 	"dismissed-already": {Conflict, "the item %q of the checklist is dismissed already"},

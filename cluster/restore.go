@@ -91,6 +91,7 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 	next := *s
 	next.Index++
 	next.endActs(r.From, m)
+	next.endAPITokens(m, "the cluster was restored from a backup", sorted(s.Accounts)...) // they may have been revoked since
 	if err := next.goOn(r, m); err != nil {
 		return nil, err
 	}

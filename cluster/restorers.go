@@ -160,7 +160,7 @@ func (s *State) restoreSteps() []restoreStep {
 
 // blocks reports whether a step lacks approvals whoever asks for it, even if everybody who can log in approves.
 func (s *State) blocks(step restoreStep) (blocked, bool) {
-	askers := []Actor{{ByConsole, "root"}} // has every right, and needs one approval more
+	askers := []Actor{{Kind: ByConsole, Name: "root"}} // has every right, and needs one approval more
 	var votes []Vote
 	for _, name := range sorted(s.Accounts) {
 		a := s.Accounts[name]
@@ -171,7 +171,7 @@ func (s *State) blocks(step restoreStep) (blocked, bool) {
 		if a.signs() {
 			v.Signature = new(Signature)
 		}
-		askers, votes = append(askers, Actor{ByAccount, name}), append(votes, v)
+		askers, votes = append(askers, Actor{Kind: ByAccount, Name: name}), append(votes, v)
 	}
 	b := blocked{what: step.what}
 	for _, asker := range askers {

@@ -24,7 +24,7 @@ type adder func(what string, do func(*turn) bool)
 
 func sends(cmd cluster.Command) func(*turn) bool { return func(t *turn) bool { return t.command(cmd) } }
 
-var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, otherMoves)
+var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, otherMoves)
 
 // topics are groups of generators.
 type topics uint8
@@ -35,6 +35,7 @@ const (
 	onClients
 	onPeople
 	onNodes
+	onAPI
 )
 
 // An area is a part of the moves: those of some topics that name none of some slots. The zero value is all of them.
@@ -92,7 +93,7 @@ func newSearch(t *testing.T, sc scenario) *search {
 // try makes a move in a copy of w.
 func (s *search) try(w *world, who string, do func(*turn) bool) (t *turn, made bool) {
 	s.tried++
-	t = &turn{world: *w, who: account(who), sent: s.sent}
+	t = &turn{world: *w, who: w.actor(who), sent: s.sent}
 	if made = do(t); made {
 		t.dropLogins()
 		t.settle()
@@ -138,7 +139,7 @@ func (s *search) breadthFirst(in area, effort int, enough func() bool) (depth in
 		for _, g := range generators {
 			powerless := map[string]bool{}
 			g.moves(&from.world, func(what string, do func(*turn) bool) {
-				for _, who := range from.logins {
+				for _, who := range from.actors() {
 					if powerless[who] || in.excludes(what) {
 						continue
 					}
@@ -168,7 +169,7 @@ func (s *search) walk(random *rand.Rand, effort int) (length int) {
 	for range effort {
 		var (
 			g      = some[random.IntN(len(some))]
-			next   = step{who: w.logins[random.IntN(len(w.logins))], generator: g.name}
+			next   = step{who: w.actors()[random.IntN(len(w.actors()))], generator: g.name}
 			chosen func(*turn) bool
 			n      int
 		)
@@ -209,7 +210,7 @@ func (s *search) replay(r route) *world {
 	for _, next := range r {
 		from := w
 		generators[slices.IndexFunc(generators, func(g generator) bool { return g.name == next.generator })].moves(from, func(what string, do func(*turn) bool) {
-			if what == next.what && w == from && slices.Contains(from.logins, next.who) {
+			if what == next.what && w == from && slices.Contains(from.actors(), next.who) {
 				if t, made := s.try(from, next.who, do); made {
 					w = &t.world
 				}

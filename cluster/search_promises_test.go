@@ -27,6 +27,8 @@ const (
 	outsideAccounts
 	outsideUses
 	actsAsAnother
+	hasAPIToken
+	exceedsAPIToken
 )
 
 // A promise says that a gain takes the quorum of each of some policies, where they are set.
@@ -50,6 +52,8 @@ var promises = []promise{
 	{outsideAccounts, "works with the key from an account that its slot does not admit", true, []string{"slot.partition"}},
 	{outsideUses, "works with the key outside the uses of its slot", true, []string{"slot.partition"}},
 	{actsAsAnother, "logs in to somebody else's account", true, []string{"account.put", "account.reset"}},
+	{hasAPIToken, "has an API token", false, []string{"account.put"}},
+	{exceedsAPIToken, "does with an API token what that token must not", false, nil},
 }
 
 func promiseOf(gain gains) promise {
@@ -66,6 +70,9 @@ func (sc scenario) forbidden() (all gains) {
 	}
 	if !slices.ContainsFunc(sc.people, func(p person) bool { return p.isOfficer() || p.worksInCA(sc.setup) }) {
 		all |= clientSigns | onAnotherNode | fromAnotherNode // none of them may do anything with the key
+	}
+	if all != 0 {
+		all |= exceedsAPIToken
 	}
 	if sc.setup.bare {
 		all &^= onLowerLevel | outsideAccounts | outsideUses
@@ -105,6 +112,7 @@ func (w *world) gains() gains {
 		gain(clientSigns, w.signs(c))
 	}
 	gain(hasRecoveryCode, w.recoveryCode)
+	gain(hasAPIToken, len(w.api) > 0)
 	for _, name := range victims {
 		gain(actsAsAnother, slices.Contains(w.logins, name) && w.s.Accounts[name].By == founder.String())
 	}

@@ -22,7 +22,7 @@ import (
 //	search_promises_test.go   what counts as access, and who may decide about it
 //	search_scenarios_test.go  clusters, policies and coalitions
 //	search_turn_test.go       what an honest node sends, and does automatically
-//	search_{slots,keys,people,other}_test.go  the moves
+//	search_{slots,keys,people,api,other}_test.go  the moves
 //	search_engine_test.go     breadth-first search and random sequences
 //	search_routes_test.go     the known routes, which it must find when their fix is missing
 //
@@ -54,6 +54,7 @@ var areas = []area{
 	{"copies", onCopies, []string{vault, spare}},
 	{"nodes", onNodes, []string{test, vault, spare}},
 	{"tokens", onTokens, nil},
+	{"API tokens", onAPI | onClients, []string{vault, spare}},
 	{name: "everything"},
 }
 

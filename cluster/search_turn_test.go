@@ -39,6 +39,7 @@ func (t *turn) send(node int, actor Actor, cmd Command) bool {
 	}
 	next, err := t.s.Branch(nodes[node], actor, cmd)
 	if err == nil {
+		t.judgeAPIToken(actor, cmd)
 		t.s = next
 		return true
 	}

@@ -21,11 +21,42 @@ type facts struct {
 	backups []backup // that the coalition can open
 
 	logins   []string         // accounts that the coalition can log in to
+	api      []apiToken       // that the coalition has created
 	admitted []string         // accounts that may work with the root key; nil: all
 	stranger [len(nodes)]bool // the machine under this name did not have the root key at first
 
 	recoveryCode bool  // the coalition has the current one
 	done         gains // by earlier moves, where they leave no other trace
+}
+
+// An apiToken acts for an account. It stays in the record when the cluster ends it, so that moves are still tried with it.
+type apiToken struct {
+	account, id string
+	roles       []RoleGrant
+}
+
+// actors are the names under which the coalition makes moves: its logins, and the IDs of its API tokens.
+func (w *world) actors() []string {
+	names := slices.Clip(w.logins)
+	for _, t := range w.api {
+		names = append(names, t.id)
+	}
+	return names
+}
+
+func (w *world) apiToken(id string) (apiToken, bool) {
+	i := slices.IndexFunc(w.api, func(t apiToken) bool { return t.id == id })
+	if i < 0 {
+		return apiToken{}, false
+	}
+	return w.api[i], true
+}
+
+func (w *world) actor(name string) Actor {
+	if t, ok := w.apiToken(name); ok {
+		return Actor{Kind: ByAccount, Name: t.account, Token: t.id}
+	}
+	return account(name)
 }
 
 // The first two nodes have hardware HSMs. The third has a software module, and reaches the HSM of the first over the network.

@@ -337,6 +337,7 @@ func (s *State) removeSeat(label, node string, m Meta) {
 		s.shelve(slot)
 		s.Slots, s.Keys = without(s.Slots, label), without(s.Keys, label)
 		s.ungrant(label)
+		s.ungrantAPITokens(label, m)
 		s.reconsider(label)
 		s.forgetSigning(func(c SigningClient) bool { return c.Slot == label }) // another slot may get its name
 		return

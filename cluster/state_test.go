@@ -64,7 +64,7 @@ func TestNoInventoryLeft(t *testing.T) {
 	s = play(t, s,
 		step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
 		step{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}},
-		step{"node1", Actor{ByNode, "node1"}, &ReportKeys{Slot: "payments", Complete: true}})
+		step{"node1", Actor{Kind: ByNode, Name: "node1"}, &ReportKeys{Slot: "payments", Complete: true}})
 	for name, cmd := range map[string]Command{
 		"the node leaves the slot":   &RemoveSeat{Slot: "payments", Node: "node1"},
 		"the node has another token": &PutSeat{Slot: "payments", Seat: testSeat("101")},

@@ -151,9 +151,10 @@ func (s *State) Exposed(node string) (keys []StolenKey) {
 const actStolen = "node.stolen"
 
 // withdrawAll takes back what was for a stolen node or may be known there. Invitations go all: nobody can tell on
-// which node their codes were shown.
+// which node their codes were shown. So do API tokens, whose secrets any node may have seen.
 func (s *State) withdrawAll(node string, m Meta) {
 	s.dropInvites(Invite.open)
+	s.endAPITokens(m, "node "+node+" was stolen", sorted(s.Accounts)...)
 	for _, id := range sorted(s.Packages) {
 		p := s.Packages[id]
 		_, done := p.Receipts[node]

@@ -91,4 +91,4 @@ func TestSettleStolen(t *testing.T) {
 	}
 }
 
-func daemonOf(node string) Actor { return Actor{ByNode, node} }
+func daemonOf(node string) Actor { return Actor{Kind: ByNode, Name: node} }

@@ -62,7 +62,7 @@ func TestReplaceOwnerWithdraws(t *testing.T) {
 	s = play(t, s, asks("o1", "node1", anna, owner), asks("o2", "node2", anna, other), asks("i", "node1", anna, &AddInvite{Hash: testInvite(8), Seconds: 60}),
 		asks("n", "node2", anna, &ReplaceIdentity{Identity: identityOf("new").Raw, Key: KeyHash(identityOf("new"))}), approves("vera", "o1", "node1", anna, owner))
 	for _, name := range []string{"node1", "node2", "node3"} {
-		s = play(t, s, step{name, Actor{ByNode, name}, &CertifyUnder{Owner: CertificateHash(owner.Owner), Identity: identityOf(name).Raw, Key: KeyHash(identityOf(name))}})
+		s = play(t, s, step{name, Actor{Kind: ByNode, Name: name}, &CertifyUnder{Owner: CertificateHash(owner.Owner), Identity: identityOf(name).Raw, Key: KeyHash(identityOf(name))}})
 	}
 	for id, want := range map[string]ApprovalState{"o1": ApprovalUsed, "o2": ApprovalWithdrawn, "n": ApprovalWithdrawn, "i": ApprovalWaiting} {
 		if got := s.Approvals[id].State; got != want {
@@ -77,7 +77,7 @@ func TestReplaceOwner(t *testing.T) {
 	old, next := s.Cluster.Owner, identityOf("owner-2").Raw
 	s = play(t, s, step{"node2", anna, &ReplaceOwner{Owner: next}})
 	under := func(node, owner, name string) step {
-		return step{node, Actor{ByNode, node}, &CertifyUnder{Owner: CertificateHash(identityOf(owner).Raw), Identity: identityOf(name).Raw, Key: KeyHash(identityOf(name))}}
+		return step{node, Actor{Kind: ByNode, Name: node}, &CertifyUnder{Owner: CertificateHash(identityOf(owner).Raw), Identity: identityOf(name).Raw, Key: KeyHash(identityOf(name))}}
 	}
 	for says, st := range map[string]step{
 		"owner-awaited node1, node2, node3": {"node1", anna, &ReplaceOwner{Owner: next}},

@@ -143,7 +143,7 @@ func (a *absences) long() map[string]bool {
 
 // tellMoved has the audit trail say that a node that was away has lost its vote.
 func (c *Cluster) tellMoved(p *part, node string) {
-	note := &RecordNote{Actor: Actor{ByNode, p.Node}, Act: NoteVoteMoved, Object: "node/" + node, Result: Done,
+	note := &RecordNote{Actor: Actor{Kind: ByNode, Name: p.Node}, Act: NoteVoteMoved, Object: "node/" + node, Result: Done,
 		Detail: fmt.Sprintf("%s did not reach it for %s, and another node votes in its place", p.Node, plural(int(voteStays/time.Minute), "minute"))}
 	if _, err := c.Apply(p.ctx, note, note.Actor); err != nil {
 		c.log.Warn("the audit trail does not tell of a vote that was moved", "node", node, "error", err)

@@ -27,10 +27,10 @@ func travelState(t *testing.T) *State {
 		return c
 	}
 	return play(t, new(State), append(steps, step{"node1", daemon1, held("key-1")}, step{"node2", daemon2, held()},
-		step{"node3", Actor{ByNode, "node3"}, held("key-1")})...)
+		step{"node3", Actor{Kind: ByNode, Name: "node3"}, held("key-1")})...)
 }
 
-var daemon3 = Actor{ByNode, "node3"}
+var daemon3 = Actor{Kind: ByNode, Name: "node3"}
 
 // One package is on the way for a key and a node, whoever makes it; the next may come once the first has ended.
 func TestOneSenderAtATime(t *testing.T) {

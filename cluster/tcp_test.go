@@ -120,7 +120,7 @@ func TestThreeNodesOverTLS(t *testing.T) {
 		node1.must(t, &AddInvite{Hash: hash, Seconds: 3600}, anna)
 		node1.must(t, &AdmitNode{Invite: hash, Node: s.node}, daemon1)
 		s.until(t, func(state *State) bool { _, ok := state.Nodes[name]; return ok })
-		s.must(t, &ConnectNode{Status: Connected}, Actor{ByNode, name})
+		s.must(t, &ConnectNode{Status: Connected}, Actor{Kind: ByNode, Name: name})
 		stations = append(stations, s)
 	}
 	var last uint64

@@ -7,7 +7,7 @@ func TestTurns(t *testing.T) {
 	app := App{Name: "ca", Restart: Restart{RestartCommand, "restart-ca"}}
 	base := play(t, new(State), append(append(founding(), admission("node2", 2)...), step{"node1", anna, &PutApp{App: app}})...)
 	take := func(node, way string, seconds int) step {
-		return step{node, Actor{ByNode, node}, &TakeTurn{App: "ca", Way: way, Seconds: seconds}}
+		return step{node, Actor{Kind: ByNode, Name: node}, &TakeTurn{App: "ca", Way: way, Seconds: seconds}}
 	}
 	ran := func(ok bool) step { return step{"node2", daemon2, &ReportRun{App: "ca", Run: Run{OK: ok}}} }
 	on := func(nodes ...string) step {

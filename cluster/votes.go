@@ -46,8 +46,8 @@ func (s *State) rules(a Approval) []Policy {
 // asking is the Meta with which a request would be carried out. Its time is that of the last audit entry: after a vote, that of the vote.
 func (s *State) asking(a Approval) Meta {
 	m := Meta{Time: a.Created, Node: a.Node, Actor: a.Asker}
-	if n := len(s.Audit); n > 0 {
-		m.Time = s.Audit[n-1].Time
+	if len(s.Audit) > 0 {
+		m.Time = s.lastTime()
 	}
 	return m
 }
@@ -58,7 +58,10 @@ func (s *State) mayDecide(a Approval, actor Actor) error {
 	if actor.Kind != ByAccount || !ok {
 		return refuse("approver-without-account")
 	}
-	if a.Asker == actor {
+	if err := actor.InPerson(); err != nil {
+		return err
+	}
+	if a.Asker.owner() == actor {
 		return refuse("own-request", actor).alerting(AlertSelfApproval)
 	}
 	if account.knownTo(a.Asker) {
@@ -260,7 +263,7 @@ func (c *Withdraw) apply(s *State, m Meta) error {
 	if !s.sameAsker(a, m.Actor, m.Node) {
 		return refuse("withdraw-others", a.Asker)
 	}
-	s.endApproval(a, m, ApprovalWithdrawn, "withdrawn by "+m.Actor.String()+" after "+plural(len(a.Votes), "approval"))
+	s.endApproval(a, m, ApprovalWithdrawn, "withdrawn by "+m.Actor.String()+m.Actor.Via()+" after "+plural(len(a.Votes), "approval"))
 	return nil
 }
 

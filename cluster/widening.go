@@ -28,6 +28,9 @@ var guards = map[access.Way]guard{
 	access.Use:      {[]string{slotPartition}, true},
 	access.Level:    {[]string{seatLevel}, true},
 
+	access.APIRole:    {[]string{accountPut}, false}, // the account has the same access
+	access.APIOfficer: {[]string{accountPut}, false},
+
 	access.Code:       {[]string{slotSetMode}, true},
 	access.Unattended: {[]string{slotSetMode}, true},
 	access.Custodians: {[]string{custodyPut}, true},

@@ -327,7 +327,7 @@ func (w *world) join(name string) *member {
 	w.t.Helper()
 	m := w.start(name, false)
 	w.wait(name+" sees itself", func() bool { _, ok := m.State().Nodes[name]; return ok })
-	w.apply(name, &ConnectNode{Status: Connected}, Actor{ByNode, name})
+	w.apply(name, &ConnectNode{Status: Connected}, Actor{Kind: ByNode, Name: name})
 	return m
 }
 

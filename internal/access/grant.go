@@ -18,6 +18,9 @@ const (
 	Custodians Way = "custodians" // Together of Members rebuild the codes of generation Name. With a Token: who they are is not known
 	Copy       Way = "copy"       // keys go automatically from the nodes in Members to Node
 
+	APIRole    Way = "api-token-role"    // like Role, for the API token Name of the account in Members
+	APIOfficer Way = "api-token-officer" // like Officer, for such a token
+
 	App          Way = "application"        // the application Name gets the codes that the nodes in Members keep
 	AppManual    Way = "application-manual" // it also gets the codes that people enter there
 	Client       Way = "signing-client"     // the signing client Name has digests signed

@@ -144,7 +144,7 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 			continue
 		}
 		switch {
-		case g.Removed && g.Way == access.Role:
+		case g.Removed && (g.Way == access.Role || g.Way == access.APIRole):
 			if slices.ContainsFunc(shown, func(o access.Grant) bool { return o.Way == g.Way && o.Name == g.Name && !o.Removed }) {
 				continue
 			}

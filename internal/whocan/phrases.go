@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -52,6 +53,8 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 	case access.Officer:
 		return phrase{who: "As security officer: %s", noun: "account",
 			how: "Can give themselves access by changing roles, codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, name
+	case access.APIRole, access.APIOfficer:
+		return w.apiToken(g)
 	case access.Node:
 		return phrase{who: "Root on %s", noun: "node", how: "Can " + use + " whenever the slot is open there, and could keep the code for later."}, node
 	case access.Unattended:
@@ -84,6 +87,19 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 		return escrow(g)
 	}
 	return limit(g)
+}
+
+// apiToken describes an API token like an account with its role.
+func (w wording) apiToken(g access.Grant) (phrase, []string) {
+	names := []string{fmt.Sprintf("%s (of %s, until %s)", g.Name, and(g.Members), g.Until.UTC().Format(time.DateOnly))}
+	if g.Way == access.APIOfficer {
+		return phrase{who: "With an API token, as security officer: %s", noun: "token",
+			how: "Can give access by changing roles, codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, names
+	}
+	g.Way = access.Role
+	p, _ := w.granted(g, "")
+	p.who, p.noun = "With an API token, a"+strings.TrimPrefix(p.who, "A"), "token"
+	return p, names
 }
 
 // together is who must act together, with %s for the members.

@@ -183,6 +183,9 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	if a.h.Cluster.Status().Quorum {
 		return a.Do(ctx, act, f)
 	}
+	if err := a.h.State().CheckAPIToken(act.Actor, a.h.Now()); err != nil {
+		return err
+	}
 	if err := cluster.Authorize(a.h.State(), act.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
 		return err
 	}

@@ -120,7 +120,7 @@ func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node s
 }
 
 func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
-	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: exactly(a.Data), Node: a.Node, Asker: a.Asker,
+	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: exactly(a), Node: a.Node, Asker: a.Asker,
 		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: a.Result, Repeats: a.Repeats(),
 		Mine: s.AskedBy(a, actor, node)}
 	if v.Repeats { // what it is stands in its lines, and its keys
@@ -157,17 +157,19 @@ func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
 	return n
 }
 
-// exactly shows a command to who has to approve it: all of it but the hashes of passwords.
-func exactly(data []byte) string {
-	if len(data) == 0 {
+// exactly shows a command to who has to approve it: all of it but the hashes of passwords and API tokens.
+func exactly(a cluster.Approval) string {
+	if len(a.Data) == 0 {
 		return ""
 	}
 	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(data, &fields); err != nil {
+	if err := json.Unmarshal(a.Data, &fields); err != nil {
 		return ""
 	}
 	if hash := fields["hash"]; bytes.HasPrefix(hash, []byte(`"$argon2`)) {
 		fields["hash"] = json.RawMessage(`"of a password, not shown"`)
+	} else if _, token := a.Asks().(*cluster.CreateAPIToken); token {
+		fields["hash"] = json.RawMessage(`"of the secret, not shown"`)
 	}
 	b, err := json.MarshalIndent(fields, "", "  ")
 	if err != nil {

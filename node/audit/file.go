@@ -28,6 +28,7 @@ import (
 const (
 	format        = "keyferry-audit-1"
 	formatReasons = "keyferry-audit-2" // with refusals as codes, which programs before do not read
+	formatTokens  = "keyferry-audit-3" // with API tokens in actors, likewise
 )
 
 // ParseMoment reads a day or an RFC 3339 time, as a filter of the audit trail has it; the zero time when s is
@@ -123,6 +124,9 @@ func Write(ctx context.Context, to io.Writer, s *cluster.State, entries []cluste
 		last := entries[len(entries)-1]
 		if slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Reason != "" }) {
 			h.Format = formatReasons
+		}
+		if slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Actor.Token != "" }) {
+			h.Format = formatTokens
 		}
 		h.First, end.First, end.Last, end.Hash = entries[0].Seq, entries[0].Seq, last.Seq, last.Hash
 		if before, ok := s.EntryAt(h.First - 1); ok {

@@ -51,7 +51,7 @@ func syslogMessage(e cluster.Entry, clusterID string, facility uint8) (string, e
 	at := e.Time.UTC().Truncate(time.Microsecond) // as exact as the format can be
 	app := "keyferry"
 	kind := e.Act[:min(len(e.Act), 32)] // MSGID has 32 characters
-	text := fmt.Sprintf("%s: %s %s %s", e.Actor, e.Act, e.Object, e.Result)
+	text := fmt.Sprintf("%s%s: %s %s %s", e.Actor, e.Actor.Via(), e.Act, e.Object, e.Result)
 	if e.Detail != "" {
 		text += ": " + e.Detail
 	}
@@ -59,7 +59,7 @@ func syslogMessage(e cluster.Entry, clusterID string, facility uint8) (string, e
 		text = "\ufeff" + text // which says that it is UTF-8 (section 6.4)
 	}
 	data := map[string]string{
-		"cluster": clusterID, "seq": strconv.FormatUint(e.Seq, 10), "hash": e.Hash, "actorKind": e.Actor.Kind, "actor": e.Actor.Name,
+		"cluster": clusterID, "seq": strconv.FormatUint(e.Seq, 10), "hash": e.Hash, "actorKind": e.Actor.Kind, "actor": e.Actor.Name, "apiToken": e.Actor.Token,
 		"act": e.Act, "object": e.Object, "result": e.Result, "detail": e.Detail, "reason": e.Reason, "values": e.Values, "actID": e.ActID, "alert": e.Alert,
 	}
 	for name, value := range data {

@@ -66,6 +66,9 @@ func (b *Backups) NewCode(actor cluster.Actor, replace bool) ([]byte, error) {
 	if err := cluster.Authorize(s, actor, b.h.Name(), cluster.MayManageBackups, ""); err != nil {
 		return nil, err
 	}
+	if err := actor.InPerson(); err != nil {
+		return nil, err
+	}
 	if s.Backup.Code.Digest() != "" && !replace {
 		return nil, acts.Refuse("this cluster has a recovery code already, from %s: to replace it, use the page Backups or \"keyferry backup code --replace\"", s.Backup.Code.Set.UTC().Format("2006-01-02"))
 	}
@@ -82,6 +85,9 @@ func (b *Backups) DiscardCode(actor cluster.Actor) { b.codes.forget(actor) }
 // one, which then confirms the owner that the cluster has now.
 func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []byte) error {
 	defer clear(typed)
+	if err := actor.InPerson(); err != nil {
+		return err
+	}
 	c, err := backup.ParseCode(typed)
 	if err != nil {
 		return acts.Refusing(err)

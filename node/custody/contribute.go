@@ -227,7 +227,7 @@ func (c *Custody) acceptOne(ctx context.Context, actor cluster.Actor, n acts.Sha
 		c.h.Acts.Note(ctx, actor, cluster.NoteShareRefused, "slot/"+g.Slot, cluster.Refused, err.Error())
 		return false, acts.Refusing(err)
 	}
-	if actor.Kind != cluster.ByAccount {
+	if actor.Kind != cluster.ByAccount || actor.Token != "" {
 		return refused(errors.New("only a custodian with an account can give a share"))
 	}
 	if !slices.Contains(n.Splits, g.Split) {

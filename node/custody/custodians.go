@@ -78,6 +78,9 @@ func (c *keyring) person(actor cluster.Actor) error {
 	if actor.Kind != cluster.ByAccount {
 		return acts.Refuse("a custodian needs an account: log in, or name the account with --as")
 	}
+	if err := actor.InPerson(); err != nil {
+		return acts.Refusing(err)
+	}
 	if _, ok := c.h.State().Accounts[actor.Name]; !ok {
 		return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no account %q", actor.Name)})
 	}

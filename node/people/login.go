@@ -168,6 +168,9 @@ func (a *Accounts) Confirm(ctx context.Context, actor cluster.Actor, password st
 }
 
 func (a *Accounts) confirm(ctx context.Context, actor cluster.Actor, password string) (cluster.Account, error) {
+	if err := actor.InPerson(); err != nil {
+		return cluster.Account{}, err
+	}
 	account, err := a.prove(ctx, actor.Name, password, "a session")
 	if errors.Is(err, ErrLogin) {
 		return account, acts.Refuse("the current password is wrong")

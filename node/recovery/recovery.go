@@ -202,7 +202,7 @@ func (r *Recovery) Agree(actor cluster.Actor) error {
 	switch {
 	case v.Obstacle != "":
 		return acts.Refuse("%s", v.Obstacle)
-	case actor.Kind != cluster.ByAccount || !ok:
+	case actor.Kind != cluster.ByAccount || actor.Token != "" || !ok:
 		return acts.Refuse("only people who are logged in to this node can agree")
 	case v.Role == "":
 		return acts.Refuse("no policy requires the consent of others")

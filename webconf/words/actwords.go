@@ -162,6 +162,8 @@ var actWords = map[string]string{
 	"package.undelivered": "Package not accepted",
 
 	"account.lock":         "Account locked",
+	"api-token.create":     "API token created",
+	"api-token.revoke":     "API token revoked",
 	"account.unlock":       "Account unlocked",
 	"account.end-sessions": "All sessions ended",
 	"factor.totp":          "One-time passwords set up",

@@ -18,6 +18,7 @@ func PolicyWord(act string) string {
 // policyWords are the actions that a policy can be about as pages name them. They are on buttons, too.
 var policyWords = map[string]string{
 	"certificate.import": "Import certificate for another purpose",
+	"api-token.create":   "Create API token",
 	"signing.resume":     "Resume signing client",
 	"slot.create":        "Create slot",
 	"seat.admit":         "Admit node to a guarded slot",
