@@ -1,0 +1,202 @@
+package authn
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+const (
+	// TokenPrefix starts the secret of every API token, so that people and secret scanners recognize it.
+	TokenPrefix = "kfa_"
+
+	// signingPrefix starts the access token of a signing client.
+	signingPrefix = "kfs_"
+
+	// DefaultTokenDays and MaxTokenDays are how long a token is valid by default, and at most.
+	DefaultTokenDays = 90
+	MaxTokenDays     = 365
+)
+
+// Errors of Authenticate. None repeats the secret, and only the holder of a secret learns that it has expired.
+var (
+	ErrTokenMalformed = errors.New("this is not an API token: a token starts with " + TokenPrefix + " and is shown once, when it is created")
+	ErrSigningToken   = errors.New("this is the access token of a signing client, which only has digests signed: create an API token for this API")
+	ErrTokenUnknown   = errors.New("the API token is not valid: it is wrong, was revoked, expired long ago, or still waits for approval")
+	ErrTokenExpired   = errors.New("the API token has expired")
+)
+
+// Authenticate returns the actor whose API token has the given secret. Its error matches one of the errors above.
+// It compares the secret with every token in constant time, and does not check any permission.
+func Authenticate(s *cluster.State, secret string, now time.Time) (cluster.Actor, error) {
+	switch secret = strings.TrimSpace(secret); {
+	case strings.HasPrefix(secret, signingPrefix):
+		return cluster.Actor{}, ErrSigningToken
+	case !strings.HasPrefix(secret, TokenPrefix):
+		return cluster.Actor{}, ErrTokenMalformed
+	}
+	var (
+		actor cluster.Actor
+		token cluster.APIToken
+	)
+	hash := []byte(hashSecret(secret))
+	for name, account := range s.Accounts {
+		for _, t := range account.APITokens {
+			if subtle.ConstantTimeCompare(hash, []byte(t.Hash)) == 1 && !account.Disabled {
+				actor, token = cluster.Actor{Kind: cluster.ByAccount, Name: name, Token: t.ID}, t
+			}
+		}
+	}
+	switch {
+	case actor.Token == "":
+		return cluster.Actor{}, ErrTokenUnknown
+	case token.Expired(now):
+		const minute = "2006-01-02 15:04 UTC"
+		return cluster.Actor{}, fmt.Errorf("%w: %s was valid until %s, and it is %s on this node. Create a new one",
+			ErrTokenExpired, token.ID, token.Expires.UTC().Format(minute), now.UTC().Format(minute))
+	}
+	return actor, nil
+}
+
+// hashSecret needs neither a salt nor a slow function, because a secret has 130 random bits.
+func hashSecret(secret string) string {
+	sum := sha256.Sum256([]byte(secret))
+	return hex.EncodeToString(sum[:])
+}
+
+// A Replica is a node's access to the replicated state, such as a *cluster.Cluster.
+type Replica interface {
+	State() *cluster.State
+	Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error)
+}
+
+// A Token describes an API token, without its secret or the hash of that.
+type Token struct {
+	ID      string              `json:"id"`
+	Name    string              `json:"name"`
+	Account string              `json:"account"`
+	Roles   []cluster.RoleGrant `json:"roles"`           // that it is limited to; empty: whichever the account has
+	Current []cluster.RoleGrant `json:"effective_roles"` // that both the token and the account have now
+	Created time.Time           `json:"created"`
+	Expires time.Time           `json:"expires"`
+	Expired bool                `json:"expired"`
+}
+
+func describeToken(a cluster.Account, t cluster.APIToken, now time.Time) Token {
+	return Token{
+		ID: t.ID, Name: t.Name(), Account: a.Name,
+		Roles: append([]cluster.RoleGrant{}, t.Roles...), Current: append([]cluster.RoleGrant{}, a.RolesWith(t)...),
+		Created: t.Created, Expires: t.Expires, Expired: t.Expired(now),
+	}
+}
+
+// A TokenRequest says which token to create.
+type TokenRequest struct {
+	Name  string              `json:"name"`
+	Roles []cluster.RoleGrant `json:"roles,omitempty"` // some of the account's; empty: all
+	Days  int                 `json:"days,omitempty"`  // how long it is valid; 0: DefaultTokenDays
+}
+
+// CreateToken creates a token for the actor's account and returns its secret, which is stored nowhere. The caller must have verified
+// that the person has just logged in.
+//
+// If the error is cluster.NeedsApproval, the token and its secret are returned too, and work once the request is approved.
+// With any other error there is no secret. [cluster.FieldOf] names the field of req that an error is about.
+func CreateToken(ctx context.Context, r Replica, actor cluster.Actor, req TokenRequest, now time.Time) (token Token, secret string, err error) {
+	if actor.Kind != cluster.ByAccount {
+		return Token{}, "", &cluster.Error{Code: cluster.Denied, Message: "an API token belongs to an account: log in to create one"}
+	}
+	days := cmp.Or(req.Days, DefaultTokenDays)
+	if days < 1 || days > MaxTokenDays {
+		return Token{}, "", cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("an API token is valid for 1 to %d days", MaxTokenDays)})
+	}
+	if err := refuseSecret(req.Name); err != nil {
+		return Token{}, "", cluster.About("name", err)
+	}
+	id, err := cluster.NewAPITokenID(strings.TrimSpace(req.Name))
+	if err != nil {
+		return Token{}, "", err
+	}
+	secret, now = TokenPrefix+rand.Text(), now.UTC().Truncate(time.Second)
+	t := cluster.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
+	_, err = r.Apply(ctx, &cluster.CreateAPIToken{Account: actor.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, actor)
+	if errors.Is(err, cluster.Behind) { // the token exists, and this is the only chance to show its secret
+		err = nil
+	}
+	if err != nil && !errors.Is(err, cluster.NeedsApproval) {
+		return Token{}, "", withTokenField(err)
+	}
+	account := r.State().Accounts[actor.Name]
+	if stored, ok := account.APIToken(id); ok {
+		t = stored
+	}
+	return describeToken(account, t, now), secret, err
+}
+
+// withTokenField adds to a refusal which field of a TokenRequest it is about.
+func withTokenField(err error) error {
+	if e, ok := errors.AsType[*cluster.Error](err); ok {
+		switch e.Reason {
+		case "api-token-name":
+			return cluster.About("name", err)
+		case "api-token-role", "no-slot":
+			return cluster.About("roles", err)
+		case "api-token-past", "api-token-long":
+			return cluster.About("days", err)
+		}
+	}
+	return err
+}
+
+// refuseSecret refuses a secret where a name belongs, before a message can repeat it.
+func refuseSecret(name string) error {
+	if strings.Contains(name, TokenPrefix) || strings.Contains(name, signingPrefix) {
+		return &cluster.Error{Code: cluster.Invalid, Message: "this looks like the secret of a token: give the name or ID of the token instead"}
+	}
+	return nil
+}
+
+// ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Whoever manages
+// accounts gets all of them, any other person their own, and any other token only itself.
+func ListTokens(s *cluster.State, actor cluster.Actor, node string, now time.Time) []Token {
+	all := cluster.Authorize(s, actor, node, cluster.MayManageAccounts, "") == nil
+	tokens := []Token{}
+	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
+		account := s.Accounts[name]
+		own := actor.Kind == cluster.ByAccount && actor.Name == name
+		for _, t := range account.APITokens {
+			if !t.Stale(now) && (all || own && (actor.Token == "" || actor.Token == t.ID)) {
+				tokens = append(tokens, describeToken(account, t, now))
+			}
+		}
+	}
+	return tokens
+}
+
+// RevokeToken revokes the token with the given ID on all nodes, and returns it. It never waits for approval.
+// A token that ListTokens does not return for the actor is cluster.NotFound.
+func RevokeToken(ctx context.Context, r Replica, actor cluster.Actor, node, id string, now time.Time) (Token, error) {
+	if err := refuseSecret(id); err != nil {
+		return Token{}, err
+	}
+	tokens := ListTokens(r.State(), actor, node, now)
+	i := slices.IndexFunc(tokens, func(t Token) bool { return t.ID == strings.TrimSpace(id) })
+	if i < 0 {
+		return Token{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no API token with this ID that you may revoke: it may have been revoked already"}
+	}
+	if _, err := r.Apply(ctx, &cluster.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, actor); err != nil {
+		return Token{}, err
+	}
+	return tokens[i], nil
+}
