@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -32,7 +33,7 @@ func apiKeyAccess(c *call) (whocan.Answer, error) {
 		case len(absent) == 1:
 			fp, err = absent[0], nil
 		case len(absent) > 1:
-			err = invalid("several former keys of slot %q have this name: use one of the fingerprints %s", slot, strings.Join(absent, ", "))
+			err = httperr.Invalid("several former keys of slot %q have this name: use one of the fingerprints %s", slot, strings.Join(absent, ", "))
 		}
 	}
 	if err != nil {

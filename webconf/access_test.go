@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -43,10 +44,10 @@ func TestWhoCanUse(t *testing.T) {
 	a.colleague(t, "tess", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"test"}})
 	restore := acts.Act{Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/test", Key: cluster.ActKey{Fingerprint: fp, Label: "root"}}
 	_, err := a.Cluster.Apply(t.Context(), restore.Begin(cluster.NewID()), cluster.Actor{Kind: cluster.ByAccount, Name: "carl"})
-	if approvalOf(err) == "" {
+	if httperr.Approval(err) == "" {
 		t.Fatalf("a crypto officer restores a key where others work with it: %v", err)
 	}
-	request := "/approvals/" + approvalOf(err)
+	request := "/approvals/" + httperr.Approval(err)
 	sofie.get("/approvals").wants(t, http.StatusOK, "Keys from slot CA", "Widens access. As crypto officer: tess", "Waiting: 0 of 1")
 	sofie.get(request).wants(t, http.StatusOK, "Keys come from", "Keys from slot CA, in slot test", "even without a policy: security officers decide which people work with keys")
 
@@ -126,10 +127,10 @@ func TestWhatStaysBehind(t *testing.T) {
 	apply(&cluster.SetPartition{Slot: "gone", Uses: cluster.Uses(), Accounts: cluster.AllAccounts})
 	restore := acts.Act{Permission: cluster.MaySynchronize, Name: "backup.restore", Object: "slot/gone", Key: cluster.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
 	_, err = a.Cluster.Apply(t.Context(), restore.Begin(cluster.NewID()), cluster.Actor{Kind: cluster.ByAccount, Name: "carl"})
-	if approvalOf(err) == "" {
+	if httperr.Approval(err) == "" {
 		t.Fatalf("got %v, want a request", err)
 	}
-	first := "/approvals/" + approvalOf(err)
+	first := "/approvals/" + httperr.Approval(err)
 	_, err = a.Slots.Remove(t.Context(), root, "gone", true)
 	must(err)
 	carl.get(first).wants(t, http.StatusOK, "needs no approval now, or is no longer possible", "Withdraw request")

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -118,7 +119,7 @@ func finishPasskey(c *call) error {
 func (c *call) readCertificate(name string) (*form, []byte, error) {
 	r := c.Request()
 	if err := r.ParseMultipartForm(maxForm); err != nil {
-		return nil, nil, invalid("the form data is malformed")
+		return nil, nil, httperr.Invalid("the form data is malformed")
 	}
 	f := c.readForm(name, "password")
 	file, _, err := r.FormFile("file")

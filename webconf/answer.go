@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -57,7 +58,7 @@ func answerFile[A any](kind string, f func(*call, io.Reader) (A, error)) func(*c
 		}
 		c.patience(uploadTime)
 		if a, err = f(c, c.Request().Body); err != nil {
-			c.drain()
+			httpserve.DrainBody(c)
 		}
 		return a, err
 	})

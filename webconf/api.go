@@ -3,20 +3,19 @@ package webconf
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"mime"
 	"net/http"
-	"time"
 
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
 )
 
 // kind checks the type of a request's body.
 func (c *call) kind(want string) error {
 	got, _, err := mime.ParseMediaType(c.Request().Header.Get("Content-Type"))
 	if err != nil || got != want {
-		return &spoken{http.StatusUnsupportedMediaType, "invalid", fmt.Errorf("the body's Content-Type must be %s", want)}
+		return httperr.New(http.StatusUnsupportedMediaType, api.Invalid, "the body's Content-Type must be %s", want)
 	}
 	return nil
 }
@@ -40,9 +39,9 @@ func (c *call) decode(v any) error {
 		return nil
 	}
 	if kind, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return invalid("the field %q of the JSON body is not of the type %s", kind.Field, kind.Type)
+		return httperr.Invalid("the field %q of the JSON body is not of the type %s", kind.Field, kind.Type)
 	}
-	return invalid("the JSON body is malformed, or has an unknown field")
+	return httperr.Invalid("the JSON body is malformed, or has an unknown field")
 }
 
 // whole makes a nil list an empty one, which is what programs expect.
@@ -51,20 +50,4 @@ func whole[T any](list []T) []T {
 		return []T{}
 	}
 	return list
-}
-
-func apiJobs(c *call) ([]acts.Job, error) {
-	list, err := c.m.Jobs.List()
-	return whole(list), err
-}
-
-// apiJob answers once the job has ended or the wait is over, whichever is sooner.
-func apiJob(c *call) (acts.Job, error) {
-	seconds, err := optionalNumber(c.QueryParam("wait"))
-	if err != nil {
-		return acts.Job{}, err
-	}
-	wait := min(time.Duration(min(seconds, 3600))*time.Second, maxWait)
-	c.patience(wait + 10*time.Second)
-	return c.job(c.Param("id"), wait)
 }

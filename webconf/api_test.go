@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -32,20 +33,20 @@ func TestAPIBeforeMembership(t *testing.T) {
 	if st.Node != "node1" || st.Member || st.Version != "1.0-test" || st.Nodes == nil || st.Problems == nil {
 		t.Errorf("status: %+v", st)
 	}
-	for _, r := range apiRoutes() {
-		path := strings.TrimPrefix(fill(r.path), "/api/v1")
-		if r.permission == public {
+	for _, r := range api.Operations() {
+		path := fill(r.Path)
+		if r.Always || r.Reach > api.Network {
 			continue
 		}
-		got := s.send(r.method, path, "application/json", strings.NewReader("{}"))
-		if r.method == head {
+		got := s.send(r.Method, path, "application/json", strings.NewReader("{}"))
+		if r.Method == head {
 			if got.status != http.StatusConflict {
 				t.Errorf("HEAD %s: %d", path, got.status)
 			}
 			continue
 		}
 		if m := s.refused(got, http.StatusConflict, "not_member"); m != node.ErrNotMember.Error() {
-			t.Errorf("%s %s: %s", r.method, path, m)
+			t.Errorf("%s %s: %s", r.Method, path, m)
 		}
 	}
 	var code firstCodeAnswer
@@ -417,12 +418,5 @@ func apiNeedsToKnowWhoAsks(t *testing.T, a *appliance) {
 		if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), `"denied"`) {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
 		}
-	}
-}
-
-// TestUserName: who has no name in the system has a number.
-func TestUserName(t *testing.T) {
-	if name := userName(4_000_000_000); name != "uid 4000000000" {
-		t.Errorf("a user without a name is %q", name)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
 )
@@ -42,7 +43,7 @@ func apiPutApplication(c *call) (cluster.App, error) {
 		return a, err
 	}
 	if a.Name != name {
-		return a, invalid("the body is about application %q, the address about %q", a.Name, name)
+		return a, httperr.Invalid("the body is about application %q, the address about %q", a.Name, name)
 	}
 	var replaces *uint64
 	if a.Version != 0 { // it was read before, and may be another one by now

@@ -1,14 +1,15 @@
 package webconf
 
 import (
-	"bufio"
 	"fmt"
-	"net/http"
+	"io"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/audit"
 )
 
@@ -18,7 +19,7 @@ func apiAudit(c *call) ([]cluster.Entry, error) {
 	if s := c.QueryParam("limit"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 63)
 		if err != nil || n == 0 {
-			return nil, invalid("limit must be a number from 1 to %d", maxAPIEntries)
+			return nil, httperr.Invalid("limit must be a number from 1 to %d", maxAPIEntries)
 		}
 		limit = min(n, maxAPIEntries)
 	}
@@ -66,30 +67,9 @@ func exportAudit(c *call) error {
 	return c.exportAudit(filter.Since, filter.Until)
 }
 
-// exportAudit writes the trail into the answer. What fails before the first bytes is told as an error;
-// what fails later leaves a file without its end line, which verifying shows.
 func (c *call) exportAudit(since, until time.Time) error {
-	c.patience(uploadTime)
-	to := bufio.NewWriterSize(exportWriter{c}, 64<<10)
-	err := c.m.Trail.Export(c.Request().Context(), c.actor, to, since, until)
-	if err == nil {
-		err = to.Flush()
-	}
-	if err != nil && c.Response().Committed {
-		c.srv.log.Warn("an export of the audit trail was cut off", "error", err)
-		return nil
-	}
-	return err
-}
-
-// exportWriter sends the head of the answer with its first bytes.
-type exportWriter struct{ c *call }
-
-func (w exportWriter) Write(b []byte) (int, error) {
-	if r := w.c.Response(); !r.Committed {
-		w.c.attach(fmt.Sprintf("audit_%s_%s.jsonl", w.c.m.Name(), time.Now().UTC().Format("20060102T150405Z")))
-		r.Header().Set("Content-Type", "application/jsonl")
-		r.WriteHeader(http.StatusOK)
-	}
-	return w.c.Response().Write(b)
+	name := fmt.Sprintf("audit_%s_%s.jsonl", c.m.Name(), time.Now().UTC().Format("20060102T150405Z"))
+	return httpserve.Stream(c, c.srv.log, name, "application/jsonl", func(w io.Writer) error {
+		return c.m.Trail.Export(c.Request().Context(), c.actor, w, since, until)
+	})
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -65,7 +67,7 @@ func downloadBackup(c *call) error {
 		return err
 	}
 	defer f.Close()
-	c.attach(m.FileName())
+	httpserve.Attach(c, m.FileName())
 	return c.Stream(http.StatusOK, "application/x-tar", f)
 }
 
@@ -108,12 +110,12 @@ func apiConfirmRecoveryCode(c *call, q confirmedCode) (backups.View, error) {
 
 func apiBringBackup(c *call, file io.Reader) (restore.ClusterView, error) {
 	v, err := c.srv.node.Entrance().Backup().Take(file)
-	return v, said(err)
+	return v, httperr.Expose(err)
 }
 
 func apiPreviewRestore(c *call, q recoveryCode) (restore.ClusterView, error) {
 	v, err := c.srv.node.Entrance().Backup().Preview(c.Request().Context(), []byte(q.Code))
-	return v, said(err)
+	return v, httperr.Expose(err)
 }
 
 // apiRestoreCluster answers once this node is the cluster.
@@ -123,7 +125,7 @@ func apiRestoreCluster(c *call, q struct {
 }) (clusterName, error) {
 	c.patience(uploadTime)
 	if err := c.srv.node.Restore(c.Request().Context(), c.actor, []byte(q.Code), q.People); err != nil {
-		return clusterName{}, said(err)
+		return clusterName{}, httperr.Expose(err)
 	}
 	m, err := c.srv.node.Member()
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -108,7 +109,7 @@ func apiInit(c *call, q struct {
 	certified
 }) (f node.Founded, err error) {
 	if strings.TrimSpace(q.Name) == "" {
-		return f, invalid("give the cluster a name")
+		return f, httperr.Invalid("give the cluster a name")
 	}
 	under, err := q.parse()
 	if err == nil {
@@ -125,7 +126,7 @@ func apiInit(c *call, q struct {
 	if err == nil {
 		f.Fingerprint, err = c.srv.fingerprintAtURL()
 	}
-	return f, said(err)
+	return f, httperr.Expose(err)
 }
 
 // A certified node brings certificates that an owner elsewhere has made, in PEM: both or none.
@@ -141,7 +142,7 @@ func (q certified) takeAdmin(c *call) error {
 	if q.AdminToken == "" {
 		return nil
 	}
-	return said(c.srv.node.TakeAdmin(c.Request().Context(), q.AdminToken, q.AdminCode))
+	return httperr.Expose(c.srv.node.TakeAdmin(c.Request().Context(), q.AdminToken, q.AdminCode))
 }
 
 func (q certified) parse() (*node.Certified, error) {
@@ -150,11 +151,11 @@ func (q certified) parse() (*node.Certified, error) {
 	}
 	poc, err := identity.DecodeChain([]byte(q.Owner))
 	if err != nil {
-		return nil, invalid("the owner's certificate: %v", err)
+		return nil, httperr.Invalid("the owner's certificate: %v", err)
 	}
 	pic, err := identity.DecodeChain([]byte(q.Identity))
 	if err != nil {
-		return nil, invalid("the node's certificate: %v", err)
+		return nil, httperr.Invalid("the node's certificate: %v", err)
 	}
 	return &node.Certified{Owner: poc[len(poc)-1], Identity: pic[0]}, nil
 }
@@ -175,14 +176,14 @@ func apiRequestIdentity(c *call, q struct {
 		ask = c.m.IdentityRequest
 	}
 	if q.AdminToken != "" && c.m != nil {
-		return nil, invalid("this node already has an identity, on another token")
+		return nil, httperr.Invalid("this node already has an identity, on another token")
 	}
 	if err := (certified{AdminToken: q.AdminToken, AdminCode: q.AdminCode}).takeAdmin(c); err != nil {
 		return nil, err
 	}
 	r, err := ask()
 	if err != nil {
-		return nil, said(err)
+		return nil, httperr.Expose(err)
 	}
 	return map[string]string{"request": string(identity.EncodeRequest(r))}, nil
 }
@@ -207,7 +208,7 @@ func apiJoin(c *call, q struct {
 		m, err = c.srv.node.Join(c.Request().Context(), q.Address, q.Fingerprint, q.Code)
 	}
 	if err != nil {
-		return nil, said(err)
+		return nil, httperr.Expose(err)
 	}
 	fingerprint, err := m.Fingerprint()
 	return map[string]string{"cluster": m.Identity.ClusterName(), "node": m.Name(), "webconf": m.Node().WebURL(), "fingerprint": fingerprint}, err
@@ -223,8 +224,8 @@ func (i invited) status() int { return waitStatus(i.Waits) }
 
 // invitedTo answers with an invitation, also with one that waits for an approval.
 func invitedTo(i node.Invitation, err error) (invited, error) {
-	if i.Code != "" && approvalOf(err) != "" {
-		return invited{i, judge(err).message}, nil
+	if i.Code != "" && httperr.Approval(err) != "" {
+		return invited{i, httperr.Classify(err).Message}, nil
 	}
 	return invited{Invitation: i}, err
 }
@@ -234,10 +235,10 @@ func apiInvite(c *call, q struct {
 	Hours float64 `json:"hours"`
 }) (invited, error) {
 	if q.Hours <= 0 || q.Hours > maxInviteHours {
-		return invited{}, invalid("hours must be more than 0 and at most %d", maxInviteHours)
+		return invited{}, httperr.Invalid("hours must be more than 0 and at most %d", maxInviteHours)
 	}
 	if q.Hours*3600 < 1 {
-		return invited{}, invalid("an invitation must be valid for at least a second")
+		return invited{}, httperr.Invalid("an invitation must be valid for at least a second")
 	}
 	return invitedTo(c.m.Invite(c.Request().Context(), c.actor, q.Node, time.Duration(q.Hours*float64(time.Hour))))
 }
@@ -246,7 +247,7 @@ func apiSetVote(c *call, q struct {
 	May *bool `json:"may"`
 }) (nothing, error) {
 	if q.May == nil {
-		return nothing{}, invalid("enter whether the node may vote")
+		return nothing{}, httperr.Invalid("enter whether the node may vote")
 	}
 	return nothing{}, c.m.SetVote(c.Request().Context(), c.actor, c.Param("node"), *q.May)
 }
@@ -279,7 +280,7 @@ func apiFirstCode(c *call, _ struct{}) (firstCodeAnswer, error) {
 	}
 	var err error
 	if a.Code, err = newCode(); err != nil {
-		return a, said(err)
+		return a, httperr.Expose(err)
 	}
 	a.Fingerprint, err = c.srv.fingerprintAtURL()
 	return a, err

@@ -1,12 +1,13 @@
 package webconf
 
 import (
-	"errors"
 	"maps"
 	"net/http"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -29,7 +30,7 @@ func apiActivateAll(c *call, q struct {
 		a.Codes = append(a.Codes, custody.CodeFor{Slot: code.Slot, Node: code.Node, Code: code.Code})
 	}
 	if q.Account != "" && len(a.Codes) > 0 { // codes are given by whoever is at the console
-		return accepted{}, invalid("send codes and a custodian's passphrase in separate requests")
+		return accepted{}, httperr.Invalid("send codes and a custodian's passphrase in separate requests")
 	}
 	return c.begun(c.m.Custody.Activate(c.Request().Context(), c.actor, a))
 }
@@ -148,7 +149,7 @@ func (c *call) custody(request string, err error) (custodyAnswer, error) {
 	label := c.Param("label")
 	slot, ok := c.m.State().Slots[label]
 	if !ok {
-		return custodyAnswer{}, &spoken{http.StatusNotFound, "not_found", errors.New("there is no such slot")}
+		return custodyAnswer{}, httperr.New(http.StatusNotFound, api.NotFound, "there is no such slot")
 	}
 	p, _ := slot.Newest()
 	a := custodyAnswer{label, p.Generation, p.Threshold, p.Holders(), c.m.State().Live(label, p), []string{}, request}

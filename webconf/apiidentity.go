@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -25,7 +26,7 @@ func apiRenewIdentity(c *call, q struct {
 }) (node.Identities, error) {
 	chain, err := broughtCertificates(q.Identity)
 	if err != nil {
-		return node.Identities{}, invalid("%v", err)
+		return node.Identities{}, httperr.Invalid("%v", err)
 	}
 	renew := c.m.RenewIdentity
 	if q.NewKey {
@@ -42,7 +43,7 @@ func apiReplaceOwner(c *call, q struct {
 }) (node.Identities, error) {
 	chain, err := broughtCertificates(q.Owner)
 	if err != nil {
-		return node.Identities{}, invalid("%v", err)
+		return node.Identities{}, httperr.Invalid("%v", err)
 	}
 	err = c.m.ReplaceOwner(c.Request().Context(), c.actor, chain.last())
 	return c.m.Identities(), err

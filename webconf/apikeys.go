@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 )
@@ -81,7 +83,7 @@ func waitForKeys(c *call) (r coverage.Readinesses, err error) {
 	defer context.AfterFunc(c.srv.running, cancel)()
 	r, err = c.m.Keys.AllReady(ctx, keys, wait)
 	if errors.Is(err, context.Canceled) && c.srv.running.Err() != nil {
-		err = &spoken{http.StatusServiceUnavailable, "unavailable", errors.New("this node is shutting down: try again when it is running")}
+		err = httperr.New(http.StatusServiceUnavailable, api.Unavailable, "this node is shutting down: try again when it is running")
 	}
 	return r, err
 }

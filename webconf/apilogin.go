@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -29,7 +30,7 @@ func apiEndSessions(c *call, a cluster.Account, q struct {
 	ID   string `json:"id"`
 }) (nothing, error) {
 	if (q.Node == "") != (q.ID == "") {
-		return nothing{}, invalid("to end one session, give its node and its id; to end all, give neither")
+		return nothing{}, httperr.Invalid("to end one session, give its node and its id; to end all, give neither")
 	}
 	if q.ID == "" {
 		return nothing{}, c.m.Accounts.EndAllSessions(c.Request().Context(), c.actor, a.Name)
@@ -121,7 +122,7 @@ func onlyFactor(a cluster.Account, factor, id string) (string, error) {
 	case id != "" || len(ids) == 0:
 		return id, nil
 	case len(ids) > 1:
-		return "", invalid("the account has %d of these: give the id of one", len(ids))
+		return "", httperr.Invalid("the account has %d of these: give the id of one", len(ids))
 	}
 	return ids[0], nil
 }

@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -18,8 +19,8 @@ func (p passworded) status() int { return waitStatus(p.Waits) }
 
 // passwordOf answers with a new password, also with one that others have to approve first.
 func (c *call) passwordOf(name, password string, err error) (passworded, error) {
-	if approvalOf(err) != "" {
-		return passworded{people.Person{Name: name, Roles: []cluster.RoleGrant{}}, password, judge(err).message}, nil
+	if httperr.Approval(err) != "" {
+		return passworded{people.Person{Name: name, Roles: []cluster.RoleGrant{}}, password, httperr.Classify(err).Message}, nil
 	}
 	if err != nil {
 		return passworded{}, err

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/signing"
 )
 
@@ -40,6 +41,7 @@ func (c *call) credential() (q signing.Credential) {
 }
 
 func signDigest(c *call, q signing.Request) (signing.Signature, error) {
+	httpserve.LogQuietly(c) // there may be thousands, and they are counted
 	return c.m.Signing.Sign(c.Request().Context(), c.credential(), q)
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -14,7 +15,7 @@ import (
 func apiPlan(c *call) (p coverage.Plan, err error) {
 	slot := c.QueryParam("slot")
 	if slot == "" {
-		return p, invalid("name the slot: ?slot=LABEL")
+		return p, httperr.Invalid("name the slot: ?slot=LABEL")
 	}
 	var to []string
 	if names := c.QueryParam("to"); names != "" {
@@ -29,7 +30,7 @@ func apiPlan(c *call) (p coverage.Plan, err error) {
 	case "true":
 		return c.m.Sync.PlanCertificates(slot, to)
 	}
-	return p, invalid("certificates must be true or left out")
+	return p, httperr.Invalid("certificates must be true or left out")
 }
 
 func apiPackages(c *call) ([]coverage.PackageView, error) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -77,7 +78,7 @@ func readAuditFilter(q url.Values) (f auditFilter, err error) {
 		f.Until, err = audit.ParseMoment(value("until"), true)
 	}
 	if err != nil {
-		return f, invalid("%w", err)
+		return f, httperr.Invalid("%w", err)
 	}
 	return f, nil
 }
@@ -247,7 +248,7 @@ func optionalNumber(s string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(s, 10, 63)
 	if err != nil {
-		return 0, invalid("%q is not a number", s)
+		return 0, httperr.Invalid("%q is not a number", s)
 	}
 	return n, nil
 }

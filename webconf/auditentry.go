@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -52,7 +53,7 @@ type auditEntryView struct {
 func auditEntryPage(c *call) error {
 	seq, err := strconv.ParseUint(c.Param("seq"), 10, 63)
 	if err != nil {
-		return invalid("%q is not an entry number", c.Param("seq"))
+		return httperr.Invalid("%q is not an entry number", c.Param("seq"))
 	}
 	s := c.look()
 	v, err := newAuditEntryView(s, seq, c.covering())

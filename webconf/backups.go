@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -52,7 +53,7 @@ func createBackup(c *call) error {
 		return err
 	}
 	if len(m.Vouch) == 0 {
-		return invalid("the backup %s was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again", m.FileName())
+		return httperr.Invalid("the backup %s was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again", m.FileName())
 	}
 	return c.done("/backups", "The backup has been created, stored and read again: "+m.FileName()+words.LeftOut(m.LeftOut))
 }
@@ -151,7 +152,7 @@ func openAccounts(c *call) error {
 	s := c.m.State()
 	for _, name := range chosen {
 		if !slices.Contains(s.StillClosed(), name) {
-			return invalid("the account %s is not one that the restore has disabled", clipped(name, 60))
+			return httperr.Invalid("the account %s is not one that the restore has disabled", clipped(name, 60))
 		}
 	}
 	var waits error

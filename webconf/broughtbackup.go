@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/labstack/echo/v4"
@@ -52,7 +53,7 @@ func (c *call) backupForm() (s *sentBackup, err error) {
 			return s, echo.NewHTTPError(http.StatusBadRequest, "the form data is malformed")
 		}
 		if fields == mostBackupFields {
-			return s, invalid("The form has more than %d fields: name fewer slots, or none for all of them.", mostBackupFields)
+			return s, httperr.Invalid("The form has more than %d fields: name fewer slots, or none for all of them.", mostBackupFields)
 		}
 		if err := s.take(c, part, &stored); err != nil {
 			return s, err
@@ -60,7 +61,7 @@ func (c *call) backupForm() (s *sentBackup, err error) {
 	}
 	switch {
 	case s.file != nil && stored != "":
-		return s, invalid("Choose either a stored backup or a file, not both.")
+		return s, httperr.Invalid("Choose either a stored backup or a file, not both.")
 	case stored == restore.Uploaded:
 		s.file, s.size, err = c.m.Restores.OpenUploaded()
 		return s, err
@@ -68,7 +69,7 @@ func (c *call) backupForm() (s *sentBackup, err error) {
 		s.file, s.size, err = c.m.Backups.Fetch(c.Request().Context(), stored)
 		return s, err
 	case s.file == nil:
-		return s, invalid("Choose the backup.")
+		return s, httperr.Invalid("Choose the backup.")
 	}
 	return s, nil
 }
@@ -82,7 +83,7 @@ func (s *sentBackup) take(c *call, part *multipart.Part, stored *string) (err er
 			return nil
 		}
 		if s.file != nil {
-			return invalid("Choose one backup file.")
+			return httperr.Invalid("Choose one backup file.")
 		}
 		s.file, s.size, err = c.m.Backups.Hold(part)
 	case "code":

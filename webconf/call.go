@@ -3,12 +3,11 @@ package webconf
 import (
 	"cmp"
 	"net/http"
-	"net/url"
-	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/labstack/echo/v4"
@@ -49,7 +48,7 @@ func (c *call) authorize(p cluster.Permission, slot string) error {
 	if c.actor.Kind == cluster.ByAccount && c.m.State().Accounts[c.actor.Name].MustChange {
 		return errMustChange
 	}
-	return denied(cluster.Authorize(c.m.State(), c.actor, c.m.Name(), p, slot), c.m.State(), c.actor, p, slot)
+	return httpserve.Authorize(c.m, c.actor, p, slot)
 }
 
 // afterRemoval tells whether a route is none that a node still has when it was removed from its cluster.
@@ -63,35 +62,11 @@ func (c *call) may(p cluster.Permission, slot string) bool { return c.authorize(
 // slotOf is the slot that a route is about: the one in its path, or one that its handler finds out.
 func (c *call) slotOf() string { return cmp.Or(c.Param("label"), cluster.AnySlot) }
 
-// readPath gives handlers the parts of the path as they were meant. Echo routes by the escaped path where that differs from the
-// plain one, and then leaves parts escaped: a label may contain slashes.
-func (c *call) readPath() error {
-	if c.Request().URL.RawPath == "" {
-		return nil
-	}
-	parts := slices.Clone(c.ParamValues())
-	for i, part := range parts {
-		plain, err := url.PathUnescape(part)
-		if err != nil {
-			return echo.NewHTTPError(http.StatusBadRequest, "the address is not well-formed")
-		}
-		parts[i] = plain
-	}
-	c.SetParamValues(parts...)
-	return nil
-}
-
 // redirect sends the browser to a page of this console by GET.
 func (c *call) redirect(path string) error { return c.Redirect(http.StatusSeeOther, path) }
 
 // patience lets this request take longer than the server's timeouts allow others.
-func (c *call) patience(d time.Duration) {
-	rc := http.NewResponseController(c.Response())
-	until := time.Now().Add(d)
-	// Neither is an error: what cannot be extended has no limit or a limit of its own.
-	_ = rc.SetReadDeadline(until)
-	_ = rc.SetWriteDeadline(until)
-}
+func (c *call) patience(d time.Duration) { httpserve.ExtendDeadline(c, d) }
 
 // look is the situation of the node, the same for everything in one answer.
 func (c *call) look() *situation.Situation {

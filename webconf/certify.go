@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -173,7 +174,7 @@ func downloadRequest(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.attach(fileName(w.Name) + ".csr")
+	httpserve.Attach(c, fileName(w.Name)+".csr")
 	return c.Blob(http.StatusOK, "application/x-pem-file", []byte(certs.RequestPEM(der)))
 }
 
@@ -188,7 +189,7 @@ func certificateFile(c *call) error {
 	if len(st.Chain) == 0 || name != "certificate.pem" && name != "certificate.der" && name != "chain.pem" {
 		return &cluster.Error{Code: cluster.NotFound, Message: "this key has no such certificate file"}
 	}
-	c.attach(fileName(st.Label) + "-" + name)
+	httpserve.Attach(c, fileName(st.Label)+"-"+name)
 	switch name {
 	case "certificate.der":
 		block, _ := pem.Decode([]byte(st.Chain[0].PEM))

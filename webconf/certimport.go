@@ -2,10 +2,11 @@ package webconf
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -34,7 +35,7 @@ func consentOf(f *form) issuing.Consent {
 func importCertificate(c *call) error {
 	r := c.Request()
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) { // a confirmation or approval repeats it as text
-		return invalid("the form data is malformed")
+		return httperr.Invalid("the form data is malformed")
 	}
 	f := c.readForm("import")
 	content := []byte(f.text("text"))
@@ -88,7 +89,7 @@ func newConfirmPage(v confirmView, back string) page {
 // inAPI gives the refusal of an unconfirmed import its own code, and names the way out.
 func inAPI(err error) error {
 	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
-		return &spoken{status: http.StatusConflict, code: "unconfirmed", err: fmt.Errorf(`%w. To proceed, repeat it with --confirm, or with "confirm": true in the API`, u)}
+		return httperr.New(http.StatusConflict, api.Unconfirmed, `%w. To proceed, repeat it with --confirm, or with "confirm": true in the API`, u)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/issuing"
 )
 
@@ -28,7 +29,7 @@ func keptFile(c *call) error {
 		if request == nil {
 			return notFound
 		}
-		c.attach(fileName(request.Name) + ".csr")
+		httpserve.Attach(c, fileName(request.Name)+".csr")
 		return c.Blob(http.StatusOK, pemType, []byte(request.PEM))
 	}
 	name, isPEM := strings.CutSuffix(c.Param("file"), ".pem")
@@ -45,7 +46,7 @@ func keptFile(c *call) error {
 	if err != nil {
 		return notFound
 	}
-	c.attach(fileName(kept.Name) + "-" + kept.SHA256[:8] + strings.TrimPrefix(c.Param("file"), digest))
+	httpserve.Attach(c, fileName(kept.Name)+"-"+kept.SHA256[:8]+strings.TrimPrefix(c.Param("file"), digest))
 	if chain {
 		return c.Blob(http.StatusOK, pemType, []byte(kept.ChainPEM))
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -27,7 +28,7 @@ func newSignPage(st issuing.Status, asked issuing.Asked, f *form) page {
 func (c *call) readSignForm() (*form, issuing.Asked, error) {
 	r := c.Request()
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return nil, issuing.Asked{}, invalid("the form data is malformed")
+		return nil, issuing.Asked{}, httperr.Invalid("the form data is malformed")
 	}
 	f := c.readForm("sign")
 	content, field := []byte(f.text("request")), "request"

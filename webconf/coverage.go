@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -266,7 +267,7 @@ func (c *call) coverageFilter() (situation.KeyFilter, error) {
 		for _, choice := range situation.KeyChoices[1:] {
 			known = append(known, choice.Word)
 		}
-		return f, invalid("coverage cannot show %q; there are %s", f.Show, words.And(known))
+		return f, httperr.Invalid("coverage cannot show %q; there are %s", f.Show, words.And(known))
 	}
 	return f, nil
 }

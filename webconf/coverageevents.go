@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
 )
 
 // Pages that keep themselves up to date ask for a stream of server-sent events (WHATWG HTML, section 9.2). It says
@@ -57,7 +59,7 @@ func (s *Server) EndStreams() { s.stop() }
 func coverageEvents(c *call) error {
 	leave, ok := c.srv.streams.enter(c.session.ID())
 	if !ok {
-		return &spoken{http.StatusTooManyRequests, "throttled", fmt.Errorf("%d pages of one session, and %d in all, are kept up to date at a time", mostSessionStreams, mostStreams)}
+		return httperr.New(http.StatusTooManyRequests, api.Throttled, "%d pages of one session, and %d in all, are kept up to date at a time", mostSessionStreams, mostStreams)
 	}
 	defer leave()
 	told, _ := strconv.ParseUint(c.QueryParam("turn"), 10, 64) // what the page shows; anything else makes it look again

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
-	"os"
+	"os/user"
 	"strings"
 	"testing"
 	"time"
@@ -133,7 +133,11 @@ func TestCustodianAtTheConsole(t *testing.T) {
 	if e, ok := who[cluster.NoteLogin]; ok {
 		t.Errorf("a login is recorded, though nobody logged in: %s", e)
 	}
-	me := cluster.Actor{Kind: cluster.ByConsole, Name: userName(uint32(os.Getuid()))}
+	current, err := user.Current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	me := cluster.Actor{Kind: cluster.ByConsole, Name: current.Username}
 	for act, want := range map[string]string{
 		"custodian.put":          "account/" + testAccount + " account/" + testAccount + " done",
 		cluster.NoteShareRefused: me.String() + " account/" + testAccount + " refused",

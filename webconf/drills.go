@@ -3,11 +3,13 @@ package webconf
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -56,7 +58,7 @@ func startDrill(c *call) error {
 	if err == nil {
 		return c.redirect(paths.Job(id))
 	}
-	c.drain()
+	httpserve.DrainBody(c)
 	f := &form{Name: "backup", status: http.StatusUnprocessableEntity}
 	field := "file"
 	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
@@ -105,7 +107,7 @@ func apiDrill(c *call) (j begunDrill, err error) {
 	}
 	var id string
 	if id, j.Waits, err = c.drill(); err != nil {
-		c.drain()
+		httpserve.DrainBody(c)
 	} else if id != "" {
 		j.Job, err = c.job(id, 0)
 	}
@@ -125,8 +127,8 @@ func (c *call) drilled() (syncpkg.Drill, string, error) {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), peerTime)
 	defer cancel()
 	d, jws, err := c.m.Restores.Drilled(ctx, c.Param("id"))
-	if err != nil && judge(err).code == "internal" {
-		err = &spoken{http.StatusServiceUnavailable, "unavailable", fmt.Errorf("the result cannot be shown now: %w", err)}
+	if err != nil && httperr.Classify(err).Code == "internal" {
+		err = httperr.New(http.StatusServiceUnavailable, api.Unavailable, "the result cannot be shown now: %w", err)
 	}
 	return d, jws, err
 }
@@ -141,7 +143,7 @@ func drilledFile(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.attach(drillName(d))
+	httpserve.Attach(c, drillName(d))
 	return c.Blob(http.StatusOK, "application/jose", []byte(jws))
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/labstack/echo/v4"
@@ -83,7 +85,7 @@ func login(c *call) error {
 	l, err := c.m.Accounts.Login(c.Request().Context(), f.text("name"), f.secret("password"), c.origin())
 	if err != nil {
 		c.srv.log.Warn("login refused", "from", c.RealIP())
-		c.retryAfter(judge(err))
+		httpserve.SetRetryAfter(c, httperr.Classify(err).RetryAfter)
 		return c.again(f, "password", err, func(c *call, f *form) error { return showLogin(c, f, false) })
 	}
 	next := localPath(f.Values.Get("next"))

@@ -1,85 +1,12 @@
 package webconf
 
 import (
-	"context"
 	"errors"
-	"fmt"
-	"io/fs"
-	"net/http"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/people"
-	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/labstack/echo/v4"
 )
-
-// TestJudge: each kind of error has its status and code, and only text made for people is told.
-func TestJudge(t *testing.T) {
-	clusterError := func(c cluster.Code) error {
-		return fmt.Errorf("nothing was done: %w", &cluster.Error{Code: c, Message: "the reason"})
-	}
-	for _, c := range []struct {
-		err    error
-		status int
-		code   string
-	}{
-		{clusterError(cluster.Invalid), 400, "invalid"},
-		{clusterError(cluster.Denied), 403, "denied"},
-		{clusterError(cluster.NotFound), 404, "not_found"},
-		{clusterError(cluster.Conflict), 409, "conflict"},
-		{clusterError(cluster.Expired), 409, "expired"},
-		{clusterError(cluster.NoLeader), 503, "no_leader"},
-		{clusterError(cluster.Uncertain), 503, "uncertain"},
-		{clusterError(cluster.Behind), 503, "behind"},
-		{clusterError(cluster.Upgrade), 409, "upgrade"},
-		{clusterError(cluster.Full), 409, "full"},
-		{clusterError(cluster.NeedsApproval), 409, "needs_approval"},
-		{clusterError(cluster.Changed), 409, "changed"},
-		{clusterError(cluster.Internal), 500, "internal"},
-		{&syncpkg.Error{Kind: syncpkg.ErrExpired, Err: errors.New("the reason")}, 422, "package"},
-		{fmt.Errorf("a reason: %w", &hsm.Error{Code: hsm.Down}), 503, "unavailable"},
-		{&hsm.Error{Code: hsm.Timeout}, 503, "unavailable"},
-		{&hsm.Error{Code: hsm.Device, RV: 5}, 503, "unavailable"},
-		{&hsm.Error{Code: hsm.Internal}, 500, "internal"},
-		{&people.WaitError{Until: time.Now().Add(time.Minute)}, 429, "throttled"},
-		{people.ErrLogin, 401, "denied"},
-		{node.ErrNotMember, 409, "not_member"},
-		{errTooFast, 429, "throttled"},
-		{errCrossOrigin, 403, "denied"},
-		{errNoSession, 401, "denied"},
-		{echo.ErrNotFound, 404, "not_found"},
-		{echo.ErrMethodNotAllowed, 405, "invalid"},
-		{&http.MaxBytesError{}, 413, "invalid"},
-		{context.DeadlineExceeded, 503, "unavailable"},
-		{&fs.PathError{Op: "write", Path: "/secret/path", Err: syscall.ENOSPC}, 507, "disk_full"},
-		{&fs.PathError{Op: "write", Path: "/secret/path", Err: syscall.EIO}, 500, "disk_error"},
-		{errors.New("the disk is on fire"), 500, "internal"},
-		{fmt.Errorf("open /secret/path: %w", errors.New("no")), 500, "internal"},
-	} {
-		v := judge(c.err)
-		if v.status != c.status || v.code != c.code {
-			t.Errorf("%v: %d %s, want %d %s", c.err, v.status, v.code, c.status, c.code)
-		}
-		if (v.message == "") != (c.code == "internal") {
-			t.Errorf("%v: the message is %q", c.err, v.message)
-		}
-	}
-	if v := judge(&people.WaitError{Until: time.Now().Add(time.Minute)}); v.retry < 50*time.Second {
-		t.Errorf("to try again after %v", v.retry)
-	}
-	if v := judge(said(errors.New("the disk is on fire"))); v.code != "refused" || v.message != "the disk is on fire" {
-		t.Errorf("said: %+v", v)
-	}
-	if err := clusterError(cluster.Invalid); said(err) != err || said(nil) != nil {
-		t.Error("said changes what is told anyway")
-	}
-}
 
 func TestAlone(t *testing.T) {
 	if got := (situation.AloneOnNode{Nodes: []string{"node1"}, Keys: []string{"a", "b", "c", "d", "e"}}).Named(); got != "a, b, c and 2 more." {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/labstack/echo/v4"
 )
@@ -80,14 +81,14 @@ func (f *form) ok() bool { return len(f.Errors) == 0 }
 
 // blame makes an error that is about what was entered one of a field. Other errors come back.
 func (f *form) blame(field string, err error) error {
-	v := judge(err)
-	if approvalOf(err) != "" || v.code == "internal" || v.code == "denied" && v.status != http.StatusUnauthorized {
+	v := httperr.Classify(err)
+	if httperr.Approval(err) != "" || v.Code == "internal" || v.Code == "denied" && v.Status != http.StatusUnauthorized {
 		return err
 	}
-	if v.status == http.StatusUnauthorized || v.status == http.StatusTooManyRequests || v.status >= http.StatusInternalServerError {
-		f.status = v.status
+	if v.Status == http.StatusUnauthorized || v.Status == http.StatusTooManyRequests || v.Status >= http.StatusInternalServerError {
+		f.status = v.Status
 	}
-	f.fail(field, "%s", words.Sentence(v.message))
+	f.fail(field, "%s", words.Sentence(v.Message))
 	return nil
 }
 
@@ -134,7 +135,7 @@ func (f *form) outdated(err error) bool {
 	if !errors.Is(err, cluster.Changed) {
 		return false
 	}
-	f.fail("", "%s", words.Sentence(judge(err).message))
+	f.fail("", "%s", words.Sentence(httperr.Classify(err).Message))
 	f.status = http.StatusConflict
 	return true
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -31,7 +32,7 @@ func healthRoutes() []route {
 // Health serves the endpoints for load balancers in every state of the node. They call no HSM and no other node.
 func (s *Server) Health() http.Handler {
 	return s.router(healthRoutes(), func(*call) error { return nil }, func(c *call, err error) {
-		status := judge(err).status
+		status := httperr.Classify(err).Status
 		c.String(status, http.StatusText(status)+"\n")
 	})
 }

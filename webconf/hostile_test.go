@@ -1,7 +1,6 @@
 package webconf
 
 import (
-	"context"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -136,7 +135,7 @@ func hostile(t *testing.T, h http.Handler, r route, c hostileCase, kind, body, c
 	if r.body == none {
 		body = ""
 	}
-	q := httptest.NewRequestWithContext(context.WithValue(t.Context(), peerKey{}, uint32(0)), r.method, c.address(r.path), strings.NewReader(body))
+	q := httptest.NewRequestWithContext(t.Context(), r.method, c.address(r.path), strings.NewReader(body))
 	q.Header.Set("Content-Type", kind)
 	q.Header.Set("Cookie", cookie)
 	w := httptest.NewRecorder()
@@ -162,7 +161,7 @@ func TestHostile(t *testing.T) {
 	a.administrator(t)
 	a.slot(t, "payments", cluster.Generated)
 	a.cookieOf(t, "so", hostileRoles[0].roles)
-	console, api := a.web.Handler(), a.web.API()
+	console := a.web.Handler()
 	for _, r := range consoleRoutes() {
 		if r.path == "/coverage/events" { // does not end
 			continue
@@ -195,11 +194,6 @@ func TestHostile(t *testing.T) {
 				c.tooLarge(t, r, code)
 			}
 			cases = few
-		}
-	}
-	for _, r := range apiRoutes() {
-		for _, c := range hostileCases(min(r.body, chosen)) {
-			c.tooLarge(t, r, hostile(t, api, r, c, "application/json", c.json, ""))
 		}
 	}
 	if log := a.log.String(); strings.Contains(log, sesame) || strings.Contains(log, "panic") {
@@ -249,29 +243,20 @@ func FuzzRequest(f *testing.F) {
 	a := newCluster(f, 1)[0]
 	a.administrator(f)
 	a.slot(f, "payments", cluster.Generated)
-	console, api, apiFrom := a.web.Handler(), a.web.API(), len(consoleRoutes())
-	routes := slices.DeleteFunc(slices.Concat(consoleRoutes(), apiRoutes()), func(r route) bool { return r.path == "/coverage/events" }) // does not end
-	apiFrom--
+	console := a.web.Handler()
+	routes := slices.DeleteFunc(consoleRoutes(), func(r route) bool { return r.path == "/coverage/events" }) // does not end
 	good := hostileCases(small)[7]
 	upload := "--x\r\nContent-Disposition: form-data; name=\"package\"; filename=\"a\"\r\n\r\nkeyferry-sync-package/1\n{}\r\n--x--\r\n"
 	for i, r := range routes {
 		switch {
-		case r.body == stream && i < apiFrom:
-			f.Add(uint16(i), "", "", "multipart/form-data; boundary=x", upload)
 		case r.body == stream:
-			f.Add(uint16(i), "", "", "application/octet-stream", "keyferry-sync-package/1\n{}\n")
-		case i%20 == 0 && i < apiFrom:
-			f.Add(uint16(i), "", good.query, formType, good.form)
+			f.Add(uint16(i), "", "", "multipart/form-data; boundary=x", upload)
 		case i%20 == 0:
-			f.Add(uint16(i), "x", good.query, "application/json", "{}")
+			f.Add(uint16(i), "", good.query, formType, good.form)
 		}
 	}
 	f.Fuzz(func(t *testing.T, i uint16, param, query, kind, body string) {
-		r, h := routes[int(i)%len(routes)], console
-		if int(i)%len(routes) >= apiFrom {
-			h = api
-		}
-		hostile(t, h, r, hostileCase{name: "fuzzed", param: url.PathEscape(param), query: unsendable.ReplaceAllString(query, "")}, kind, body, a.cookieOf(t, testAccount, everything))
+		hostile(t, console, routes[int(i)%len(routes)], hostileCase{name: "fuzzed", param: url.PathEscape(param), query: unsendable.ReplaceAllString(query, "")}, kind, body, a.cookieOf(t, testAccount, everything))
 	})
 }
 

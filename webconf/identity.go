@@ -6,6 +6,8 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -177,19 +179,19 @@ func renewIdentity(c *call) error {
 func requestFile(c *call) error {
 	r, err := c.m.IdentityRequest()
 	if err != nil {
-		return said(err)
+		return httperr.Expose(err)
 	}
 	return c.request(r.Subject.SerialNumber, r)
 }
 
 // request sends a certificate request as a file.
 func (c *call) request(name string, r *x509.CertificateRequest) error {
-	c.attach(name + ".csr")
+	httpserve.Attach(c, name+".csr")
 	return c.Blob(http.StatusOK, "application/x-pem-file", identity.EncodeRequest(r))
 }
 
 func ownerFile(c *call) error {
-	c.attach("owner.pem")
+	httpserve.Attach(c, "owner.pem")
 	return c.Blob(http.StatusOK, pemType, c.m.OwnerPEM())
 }
 
@@ -199,7 +201,7 @@ func chainFile(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.attach(name + "-chain.pem")
+	httpserve.Attach(c, name+"-chain.pem")
 	return c.Blob(http.StatusOK, pemType, chain)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -74,7 +75,7 @@ func requestNewKey(c *call) error {
 	f := c.readForm("node")
 	r, err := c.m.NewKeyRequest(c.Request().Context(), c.actor)
 	if err != nil {
-		return said(err)
+		return httperr.Expose(err)
 	}
 	if f.Value("take") == "file" {
 		return c.request(r.Subject.SerialNumber+"-new-key", r)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -61,7 +62,7 @@ func importKey(c *call) error {
 	for name, to := range map[string]*[]byte{"ephemeral": &b.Ephemeral, "package_key": &b.PackageKey, "blob": &b.Blob, "public": &b.Public} {
 		var err error
 		if *to, err = base64.StdEncoding.DecodeString(f.secret(name)); err != nil || len(*to) == 0 || len(*to) > hsm.MaxWrapped {
-			return invalid("the form has no encrypted key: allow JavaScript for this page, or use \"keyferry keys import\" on the node")
+			return httperr.Invalid("the form has no encrypted key: allow JavaScript for this page, or use \"keyferry keys import\" on the node")
 		}
 	}
 	certificates := readKeyCertificates(f.secret("certificates"), b.Public)

@@ -51,11 +51,11 @@ func (k keyCertificates) store(c *call, key issuing.Created) (stored int, left [
 		file = append(file, cert.PEM()...)
 	}
 	if err := c.m.Issuing.Import(c.Request().Context(), c.actor, key.Slot, key.Fingerprint, file); err != nil {
-		return 0, append(left, "The certificates in the file were not imported. "+words.Sentence(c.settle(err).message))
+		return 0, append(left, "The certificates in the file were not imported. "+words.Sentence(c.settle(err).Message))
 	}
 	status, err := c.m.Issuing.Status(c.Request().Context(), key.Slot, key.Fingerprint)
 	if err != nil {
-		return 0, append(left, "It is not known which certificates were imported. "+words.Sentence(c.settle(err).message))
+		return 0, append(left, "It is not known which certificates were imported. "+words.Sentence(c.settle(err).Message))
 	}
 	rest := slices.DeleteFunc(slices.Clone(k.all), func(cert *certs.Certificate) bool {
 		return slices.ContainsFunc(status.Chain, func(held issuing.Certificate) bool { return held.SHA256 == cert.SHA256() })

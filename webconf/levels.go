@@ -46,10 +46,3 @@ func setLevel(c *call) error {
 		return fmt.Sprintf("The security level of the token on %s has been changed.", name), err
 	}, always("level"))
 }
-
-func apiSetLevel(c *call, q struct {
-	Node  string `json:"node"`  // empty: this one
-	Level int    `json:"level"` // 1 to 3; 0: none
-}) (cluster.Seat, error) {
-	return c.m.Slots.SetLevel(c.Request().Context(), c.actor, c.Param("label"), cmp.Or(q.Node, c.m.Name()), q.Level)
-}

@@ -3,16 +3,18 @@ package webconf
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httpserve"
 )
 
 // All limits of the package, each with its reason.
 const (
-	// maxForm bounds the body of a form or a JSON document: an application with 1,000 slots is 40 KiB.
-	maxForm = 64 << 10
-
-	// maxKeyList bounds the body that chooses keys for a package: 5,000 fingerprints are 340 kB.
-	maxKeyList = 512 << 10
+	// Forms and files have the limits of the API.
+	maxForm    = api.MaxJSON
+	maxKeyList = api.MaxKeyList
+	maxUpload  = api.MaxPackage
+	maxBackup  = api.MaxBackup
+	uploadTime = httpserve.TransferTimeout
 
 	// maxKeyCertificates bounds the certificates that come with a private key, in PEM: a chain of ten takes 25 kB. Even if each byte is
 	// escaped in the form, they fit into maxKeyList with the key.
@@ -20,16 +22,6 @@ const (
 
 	// maxKept bounds the forms that are kept until they are approved: there are 20 open requests of a person at most.
 	maxKept = 200
-
-	// maxUpload bounds the body of a package upload. It is streamed to disk, never held in memory; the
-	// form around the file takes a little.
-	maxUpload = syncpkg.MaxHead + syncpkg.MaxBody + 64<<10
-
-	// maxBackup bounds a backup that is brought to a new node: a file in a tar has 8 GiB at most.
-	maxBackup = 8 << 30
-
-	// formTime is how long the body of a form may take: 512 KiB at 250 kbit/s.
-	formTime = 20 * time.Second
 
 	// maxConnections bounds those of browsers that are open at once: five for each of 200 accounts. With TLS and HTTP/2
 	// each takes some 60 kB, and a file descriptor that Raft and the HSM workers need as well.
@@ -48,9 +40,6 @@ const (
 	// maxHead bounds the head of a request: an address with a filter, and the cookies of a host with several nodes.
 	maxHead = 32 << 10
 
-	// uploadTime is how long an upload or a download may take: a package of 64 MiB at 1 Mbit/s.
-	uploadTime = 10 * time.Minute
-
 	// maxWait is how long a request may wait for the end of a job.
 	maxWait = 60 * time.Second
 
@@ -59,9 +48,6 @@ const (
 
 	// lookTime is how long a page waits for a token to list its keys: 5,000 take half a second.
 	lookTime = 10 * time.Second
-
-	// crowdWait is when to try again if too many people log in: about what it takes to look at all their passwords.
-	crowdWait = 5 * time.Second
 
 	// Streams of news: a page that keeps itself up to date holds one. A person has a few windows; all together may not
 	// take the connections that others need.

@@ -12,7 +12,7 @@ func longPathInLog(t *testing.T, a *appliance) {
 	for line := range strings.Lines(a.log.String()) {
 		if strings.Contains(line, "xxxx") {
 			found = true
-			if len(line) > mostPath+300 {
+			if len(line) > 500 {
 				t.Errorf("a line of %d bytes: %.300s", len(line), line)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -222,7 +223,7 @@ func setVote(c *call) error {
 	f := c.readForm("vote")
 	name, may := f.text("node"), f.text("vote") == "yes"
 	if !may && f.text("vote") != "no" {
-		return invalid("enter whether the node may vote")
+		return httperr.Invalid("enter whether the node may vote")
 	}
 	if err := c.m.SetVote(c.Request().Context(), c.actor, name, may); err != nil {
 		return err

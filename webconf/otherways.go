@@ -4,6 +4,8 @@ import (
 	"crypto/x509"
 	"net/url"
 
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -36,7 +38,7 @@ func loginCode(c *call) error {
 	}
 	if err := c.m.Accounts.Code(c.Request().Context(), l, f.secret("code")); err != nil {
 		c.srv.log.Warn("one-time password refused", "from", c.RealIP())
-		c.retryAfter(judge(err))
+		httpserve.SetRetryAfter(c, httperr.Classify(err).RetryAfter)
 		if err == people.ErrTooLate {
 			return loginAgain(c, f.Value("next"), err)
 		}
@@ -55,7 +57,7 @@ func loginAgain(c *call, next string, cause error) error {
 	if err := f.blame("", cause); err != nil {
 		return err
 	}
-	f.status = judge(cause).status
+	f.status = httperr.Classify(cause).Status
 	return showLogin(c, f, false)
 }
 
@@ -139,7 +141,7 @@ func certificateLogin(c *call) error {
 	}
 	cert := c.clientCertificate()
 	if cert == nil {
-		return loginAgain(c, f.Value("next"), invalid("the browser has not presented a certificate on this connection: if it has one, close the browser and open it again"))
+		return loginAgain(c, f.Value("next"), httperr.Invalid("the browser has not presented a certificate on this connection: if it has one, close the browser and open it again"))
 	}
 	l, err := c.m.Accounts.LoginByCertificate(c.Request().Context(), cert, c.origin())
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -98,7 +99,7 @@ func packagesCSV(c *call) error {
 		return err
 	}
 	c.Response().Header().Set("Content-Type", "text/csv; charset=utf-8")
-	c.attach(fmt.Sprintf("packages-%s-%s.csv", c.m.Name(), c.look().Now.UTC().Format("20060102-150405")))
+	httpserve.Attach(c, fmt.Sprintf("packages-%s-%s.csv", c.m.Name(), c.look().Now.UTC().Format("20060102-150405")))
 	c.Response().WriteHeader(http.StatusOK)
 	return writePackages(csv.NewWriter(c.Response()), rows)
 }

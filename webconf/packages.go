@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -119,7 +120,7 @@ func recorded(s *situation.Situation, digest string, otherwise error) (coverage.
 func (v *packageView) preview(c *call, staged coverage.Staged) {
 	p, err := c.m.Sync.Preview(c.Request().Context(), c.actor, staged.SHA256)
 	if err != nil {
-		v.Problem = words.Sentence(c.settle(err).message)
+		v.Problem = words.Sentence(c.settle(err).Message)
 		return
 	}
 	v.Preview = &p
@@ -171,7 +172,7 @@ func packageFile(c *call) error {
 	c.patience(uploadTime)
 	h := c.Response().Header()
 	h.Set("Content-Type", "application/octet-stream")
-	c.attach(staged.Name())
+	httpserve.Attach(c, staged.Name())
 	h.Set("ETag", `"`+staged.SHA256+`"`)
 	if sum, err := hex.DecodeString(staged.SHA256); err == nil {
 		h.Set("Repr-Digest", "sha-256=:"+base64.StdEncoding.EncodeToString(sum)+":")

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -168,7 +169,7 @@ func showPerson(c *call, p *people.Person, f *form, password string) error {
 // showWaitingPassword shows a password that is good once others have approved it. It is kept nowhere, so
 // this is the only time.
 func showWaitingPassword(c *call, name, password string, err error) error {
-	v := personView{Password: password, For: name, Approval: approvalOf(err), Waits: words.Sentence(judge(err).message)}
+	v := personView{Password: password, For: name, Approval: httperr.Approval(err), Waits: words.Sentence(httperr.Classify(err).Message)}
 	return c.show(page{Name: "person", Title: "Account " + name, Nav: "/people", Crumbs: []crumb{{"People", "/people"}}, Data: v})
 }
 
@@ -176,7 +177,7 @@ func newPerson(c *call) error {
 	f := c.readForm("person")
 	n := people.NewPerson{Name: f.text("name"), FullName: f.text("full_name"), Roles: rolesOf(f)}
 	password, err := c.m.Accounts.Add(c.Request().Context(), c.actor, n)
-	if approvalOf(err) != "" {
+	if httperr.Approval(err) != "" {
 		return showWaitingPassword(c, n.Name, password, err)
 	}
 	if err != nil {
@@ -261,7 +262,7 @@ func resetPerson(c *call) error {
 	}
 	f := c.readForm("reset")
 	password, err := c.m.Accounts.ResetPassword(c.Request().Context(), c.actor, p.Name)
-	if approvalOf(err) != "" {
+	if httperr.Approval(err) != "" {
 		return showWaitingPassword(c, p.Name, password, err)
 	}
 	if err != nil {
@@ -285,36 +286,10 @@ type rightRow struct {
 	Console bool
 }
 
-// rightWords are the permissions of people in words. They also end a sentence: "you need the role ... to ...".
-var rightWords = map[cluster.Permission]string{
-	cluster.MayView:           "View everything",
-	cluster.MayManageAccounts: "Manage accounts, roles and temporary passwords",
-	cluster.MayManageNodes:    "Invite and remove nodes",
-	cluster.MayManageTrust:    "Change trust between nodes",
-	cluster.MayManageCodes:    "Change who holds the code of a slot, or forget its removed tokens",
-	cluster.MayManageSlots:    "Create slots and change their codes",
-	cluster.MayActivate:       "Open and close slots",
-	cluster.MayManageKeys:     "Rename, remove and destroy keys",
-	cluster.MaySynchronize:    "Release keys and create or import packages",
-	cluster.MayManageApps:     "Add, change and remove applications",
-	cluster.MayRestartApps:    "Restart applications",
-	cluster.MayManagePolicies: "Set approval policies",
-	cluster.MayApprove:        "Approve requests (each policy names a role)",
-	cluster.MayTendCodes:      "Check stored codes and replace generated codes",
-	cluster.MayExportAudit:    "Export the audit log",
-	cluster.MayManageBackups:  "Create the recovery code and schedule backups",
-	cluster.MayMakeBackups:    "Create and download backups",
-	cluster.MayDrill:          "Run drills of backups, with the recovery code",
-	cluster.MayManageEscrow:   "Create master escrow keys, and remove keys from escrow",
-	cluster.MayRecover:        "Recover keys from escrow, with the approval of others",
-	cluster.MayWithdraw:       "Withdraw own requests for approval",
-	cluster.MayKeepAccount:    "Change own password and login methods",
-}
-
 func newRolesView() rolesView {
 	v := rolesView{Roles: cluster.Roles()}
 	for _, r := range cluster.Rights() {
-		row := rightRow{Word: rightWords[r.Permission], Console: r.Console}
+		row := rightRow{Word: words.Right(r.Permission), Console: r.Console}
 		if row.Word == "" {
 			row.Word = string(r.Permission)
 		}

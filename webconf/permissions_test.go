@@ -44,8 +44,8 @@ func routed(path string) string {
 	return fill(strings.ReplaceAll(path, ":label", "payments"))
 }
 
-// TestPermissions asks for every route of the console as people with each role, and for every route of the
-// API at the console, and compares with a table that people can read. A route without a line fails.
+// TestPermissions asks for every route of the console as people with each role,
+// and compares with a table that people can read. A route without a line fails.
 func TestPermissions(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
@@ -65,10 +65,6 @@ func TestPermissions(t *testing.T) {
 			may = append(may, answerOf(t, r.Method+" "+r.Path, b.do(r.Method, routed(r.Path), nil)))
 		}
 		got[r.Method+" "+r.Path] = strings.Join(may, " ")
-	}
-	s := newSocketFor(t, a.web.router(stubbed(apiRoutes()), (*call).fromSocket, apiError))
-	for _, r := range apiRoutes() {
-		got[r.method+" "+r.path] = answerOf(t, r.path, s.send(r.method, strings.TrimPrefix(routed(r.path), "/api/v1"), "", nil))
 	}
 	want := readTable(t, "permissions.txt")
 	for _, key := range sortedKeys(got) {

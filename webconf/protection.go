@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -97,5 +98,5 @@ func apiUnseal(c *call, q struct {
 	Passphrase []byte `json:"passphrase"`
 }) (nodekey.Sealing, error) {
 	err := c.srv.node.UnsealBy(c.Request().Context(), q.Passphrase, c.actor)
-	return c.srv.node.Sealing(), said(err)
+	return c.srv.node.Sealing(), httperr.Expose(err)
 }

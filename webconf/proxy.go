@@ -3,8 +3,6 @@ package webconf
 import (
 	"net/http"
 	"net/netip"
-	"net/url"
-	"strings"
 
 	"github.com/keyferry/keyferry/internal/proxies"
 )
@@ -36,13 +34,4 @@ func (s *Server) clientAddress(r *http.Request) string {
 func (c *call) forwarded() bool {
 	_, forwarded := c.srv.client(c.Request())
 	return forwarded
-}
-
-// originOf returns the origin of a URL as browsers write it.
-func originOf(address string) string {
-	u, err := url.Parse(address)
-	if err != nil {
-		return ""
-	}
-	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), ":443")
 }

@@ -3,10 +3,12 @@ package webconf
 import (
 	"context"
 	"fmt"
-	"mime"
 	"net/http"
 
 	"github.com/go-jose/go-jose/v4"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
@@ -40,8 +42,8 @@ func (c *call) receipt() (syncpkg.Receipt, string, error) {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), peerTime)
 	defer cancel()
 	r, jws, err := c.m.Sync.Receipt(ctx, id, name)
-	if err != nil && judge(err).code == "internal" {
-		err = &spoken{http.StatusServiceUnavailable, "unavailable", fmt.Errorf("the receipt of %s cannot be shown now: %w", name, err)}
+	if err != nil && httperr.Classify(err).Code == "internal" {
+		err = httperr.New(http.StatusServiceUnavailable, api.Unavailable, "the receipt of %s cannot be shown now: %w", name, err)
 	}
 	return r, jws, err
 }
@@ -78,7 +80,7 @@ func receiptFile(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.attach(receiptName(r))
+	httpserve.Attach(c, receiptName(r))
 	return c.Blob(http.StatusOK, "application/jose", []byte(jws))
 }
 
@@ -94,11 +96,6 @@ func identityKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.attach(name + ".jwk")
+	httpserve.Attach(c, name+".jwk")
 	return c.Blob(http.StatusOK, "application/jwk+json", jwk)
-}
-
-// attach has the browser save the answer under a name.
-func (c *call) attach(name string) {
-	c.Response().Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 }

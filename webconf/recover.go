@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -100,5 +101,5 @@ func apiForceRule(c *call, q struct {
 	Behind   bool   `json:"behind,omitempty"`
 }) (cluster.Forced, error) {
 	made, err := c.m.Recovery.Force(c.actor, q.Sentence, q.Behind)
-	return made, said(err)
+	return made, httperr.Expose(err)
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -66,7 +68,7 @@ func openBackupKeys(c *call) error {
 	if err == nil {
 		return c.redirect(restorePath + "/" + r.ID)
 	}
-	c.drain()
+	httpserve.DrainBody(c)
 	f := &form{Name: "backup", status: http.StatusUnprocessableEntity}
 	field := "file"
 	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
@@ -98,7 +100,7 @@ func shortField(p *multipart.Part) ([]byte, error) {
 	n, err := io.ReadFull(p, b)
 	if err == nil {
 		clear(b)
-		return nil, invalid("A field of the form is too long.")
+		return nil, httperr.Invalid("A field of the form is too long.")
 	}
 	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, err
@@ -134,7 +136,7 @@ func restoreBackupKeys(c *call) error {
 		return c.redirect(paths.Job(jobs[0].ID))
 	case err == nil:
 		return c.done("/jobs", "The keys are being restored.")
-	case approvalOf(err) != "":
+	case httperr.Approval(err) != "":
 		return awaitApprovals(c, err)
 	case f.unconfirmed(err):
 		return showOpenedBackup(c, f)
@@ -169,7 +171,7 @@ func apiOpenBackupKeys(c *call) (restore.Opened, error) {
 	}
 	r, err := c.openBackup()
 	if err != nil {
-		c.drain()
+		httpserve.DrainBody(c)
 	}
 	return r, err
 }

@@ -341,7 +341,6 @@ func apiSlotRoutes() []route {
 		{post, v1 + "/slots/:label/remove", cluster.MayManageSlots, answerTo(apiRemoveSlot), small},
 		{post, v1 + "/slots/:label/forget", cluster.MayManageCodes, answerTo(apiForgetSlot), small},
 		{post, v1 + "/slots/:label/admit", cluster.MayManageCodes, answerTo(apiAdmitSlot), small},
-		{post, v1 + "/slots/:label/level", cluster.MayManageCodes, answerTo(apiSetLevel), small},
 		{get, v1 + "/slots/:label/access", cluster.MayView, answer(apiSlotAccess), none},
 		{get, v1 + "/slots/:label/uses", cluster.MayView, answer(apiPartition), none},
 		{put, v1 + "/slots/:label/uses", cluster.MayManageCodes, answerAbout(apiPartition, apiSetPartition), small},
@@ -435,8 +434,6 @@ func apiPeopleRoutes() []route {
 // apiWorkRoutes is jobs and applications, how people log in, and what was done.
 func apiWorkRoutes() []route {
 	return []route{
-		{get, v1 + "/jobs", cluster.MayView, answer(apiJobs), none},
-		{get, v1 + "/jobs/:id", cluster.MayView, answer(apiJob), none},
 		{get, v1 + "/applications", cluster.MayView, answer(apiApplications), none},
 		{get, v1 + "/applications/:name", cluster.MayView, answer(apiApplication), none},
 		{put, v1 + "/applications/:name", cluster.MayManageApps, answer(apiPutApplication), small},

@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
-	"runtime/debug"
 	"strings"
 	"sync/atomic"
-	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/apiserver"
 	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/internal/notify/onnode"
 	"github.com/keyferry/keyferry/internal/proxies"
 	"github.com/keyferry/keyferry/internal/webcert"
@@ -40,6 +42,7 @@ type Server struct {
 	log      *slog.Logger
 	reloader Reloader
 	recent   fmt.Stringer
+	api      *apiserver.Server
 	views    *views
 	static   *static
 	sessions *authn.Sessions
@@ -83,6 +86,10 @@ func New(cfg Config) (*Server, error) {
 	s.certificate, s.now.Console = cfg.Certificate, cfg.Certificate
 	s.pending = authn.NewPending(s.sessions.CookieName())
 	cfg.Node.KeepSessions(s.sessions)
+	s.api = apiserver.New(apiserver.Config{
+		Node: cfg.Node, Log: s.log, Situation: &s.now, Running: s.running, Reloader: cfg.Reloader, RecentLog: cfg.RecentLog,
+		Certificate: cfg.Certificate, Fingerprint: s.fingerprintAtURL, BehindProxy: func() bool { return len(s.trusted()) > 0 }, ClientAddress: s.clientAddress,
+	})
 	onnode.Attach(cfg.Node, &s.now, cfg.Log.With("part", "notify"))
 	return s, nil
 }
@@ -116,7 +123,27 @@ func (s *Server) Handler() http.Handler {
 // API is the JSON API, to be served on a Unix socket whose file permissions say who may use it. The
 // http.Server needs ConnContext, so that the audit trail can name who asked.
 func (s *Server) API() http.Handler {
-	return s.router(apiRoutes(), (*call).fromSocket, apiError)
+	e, declared := s.router(apiRoutes(), (*call).fromSocket, apiError), echo.WrapHandler(s.api.SocketHandler())
+	for _, op := range api.Operations() {
+		e.Add(op.Method, api.Prefix+op.Path, declared)
+	}
+	return e
+}
+
+// ConnContext, as the ConnContext of the http.Server on the Unix socket, remembers which user of this
+// machine is at the other end.
+func ConnContext(ctx context.Context, c net.Conn) context.Context {
+	return apiserver.ConnContext(ctx, c)
+}
+
+func (c *call) fromSocket() (err error) {
+	c.actor, err = apiserver.SocketActor(c.Request().Context())
+	return err
+}
+
+// fileOf returns a handler that sends the file of an operation of the API.
+func fileOf[Q any](op api.Op[Q, api.File]) func(*call) error {
+	return func(c *call) error { return c.srv.api.ServeFile(c.Context, c.m, c.actor, op.Operation) }
 }
 
 // What a page may load. policy allows no script at all; scriptPolicy is for the pages that talk to an authenticator or read a key file,
@@ -154,76 +181,18 @@ func headers() secure.Options {
 
 // router builds an Echo from a table of routes. who finds out who asks; fail answers what went wrong.
 func (s *Server) router(routes []route, who func(*call) error, fail func(*call, error)) *echo.Echo {
-	e := echo.New()
-	e.IPExtractor = s.clientAddress
-	e.HTTPErrorHandler = func(err error, ec echo.Context) {
+	e := httpserve.NewRouter(httpserve.Config{Log: s.log, WebURL: s.node.WebURL(), ClientAddress: s.clientAddress}, func(err error, ec echo.Context) {
 		c, ok := ec.Get(callKey).(*call)
 		if !ok {
 			c = &call{Context: ec, srv: s}
 		}
 		fail(c, err)
-	}
-	e.Use(s.answered, s.recovered, s.sameOrigin, s.identified(who))
+	})
+	e.Use(s.identified(who))
 	for _, r := range routes {
 		e.Add(r.method, r.path, s.guard(r))
 	}
 	return e
-}
-
-// mostPath is how much of a path is logged: strangers choose it.
-const mostPath = 200
-
-// answered has errors answered here, so that the log knows the status that was sent. Queries are not
-// logged: people type names into filters.
-func (s *Server) answered(next echo.HandlerFunc) echo.HandlerFunc {
-	return func(ec echo.Context) error {
-		began := time.Now()
-		ec.Response().Header().Set("Cache-Control", "no-store")
-		if err := next(ec); err != nil {
-			ec.Error(err)
-		}
-		level := slog.LevelDebug
-		if m := ec.Request().Method; m != get && m != head && ec.Path() != signPath { // of signatures there may be thousands, which are counted
-			level = slog.LevelInfo
-		}
-		actor := ""
-		if c, ok := ec.Get(callKey).(*call); ok && c.actor.Kind != "" {
-			actor = c.actor.String()
-		}
-		s.log.Log(ec.Request().Context(), level, "request", "method", ec.Request().Method, "path", clipped(ec.Request().URL.Path, mostPath),
-			"status", ec.Response().Status, "from", ec.RealIP(), "actor", actor, "took", time.Since(began).Round(time.Millisecond))
-		return nil
-	}
-}
-
-// recovered turns a panic into an error. What was in the request stays out of the log.
-func (s *Server) recovered(next echo.HandlerFunc) echo.HandlerFunc {
-	return func(ec echo.Context) (err error) {
-		defer func() {
-			switch v := recover(); v {
-			case nil:
-			case http.ErrAbortHandler:
-				panic(v)
-			default:
-				err = fmt.Errorf("panic: %v\n%s", v, debug.Stack())
-			}
-		}()
-		return next(ec)
-	}
-}
-
-// sameOrigin refuses what other sites make a browser send. The nodes of a cluster are other sites to
-// each other.
-func (s *Server) sameOrigin(next echo.HandlerFunc) echo.HandlerFunc {
-	protection := http.NewCrossOriginProtection()
-	// Without Sec-Fetch-Site, Origin is compared with Host, which proxies rewrite. A node without a valid URL has no such origin.
-	_ = protection.AddTrustedOrigin(originOf(s.node.WebURL()))
-	return func(ec echo.Context) error {
-		if err := protection.Check(ec.Request()); err != nil {
-			return fmt.Errorf("%w: %w", errCrossOrigin, err)
-		}
-		return next(ec)
-	}
 }
 
 // identified finds out who asks, before anything else is decided.
@@ -240,6 +209,7 @@ func (s *Server) identified(who func(*call) error) echo.MiddlewareFunc {
 			if err := who(c); err != nil {
 				return err
 			}
+			defer func() { httpserve.LogActor(ec, c.actor) }()
 			return next(ec)
 		}
 	}
@@ -250,8 +220,8 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 	return func(ec echo.Context) error {
 		c := ec.Get(callKey).(*call)
 		req := c.Request()
-		req.Body = http.MaxBytesReader(c.Response().Writer, req.Body, r.body)
-		if err := c.readPath(); err != nil {
+		httpserve.LimitBody(c, r.body)
+		if err := httpserve.UnescapeParams(c); err != nil {
 			return err
 		}
 		c.needs = r.permission
@@ -263,7 +233,7 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 			return err
 		}
 		if r.body != none && r.body < stream {
-			if err := c.receive(); err != nil {
+			if _, err := httpserve.BufferBody(c); err != nil {
 				return err
 			}
 			if !strings.HasPrefix(r.path, v1) && req.ParseForm() != nil { // the API reads JSON, whatever it is said to be

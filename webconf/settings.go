@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/settings"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -122,7 +123,7 @@ func held(c *call, said string, do func(f *form) error) error {
 
 // refusedSettings shows the form again, with what is wrong: mostly that somebody else has the lease now.
 func refusedSettings(c *call, f *form, err error) error {
-	status := judge(err).status
+	status := httperr.Classify(err).Status
 	if err := f.blame("", err); err != nil {
 		return err
 	}
@@ -213,7 +214,7 @@ func apiSaveSettings(c *call, q struct {
 		return c.settingsNow(c.m.Settings.Change(c.Request().Context(), c.actor, q.Values, q.TakeOver))
 	}
 	if q.TakeOver || q.Version == nil || len(q.Values) == 0 {
-		return settings.View{}, invalid("with a lease, give the version that you saw and the values to change, and no take_over")
+		return settings.View{}, httperr.Invalid("with a lease, give the version that you saw and the values to change, and no take_over")
 	}
 	to, err := c.m.Settings.With(q.Values)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -127,8 +128,8 @@ func (a addedClient) status() int { return waitStatus(a.Waits) }
 
 // added answers with a program, also with one that waits for an approval: its token is shown now or never.
 func added(a signing.Added, err error) (addedClient, error) {
-	if a.Token != "" && approvalOf(err) != "" {
-		return addedClient{a, words.Sentence(judge(err).message)}, nil
+	if a.Token != "" && httperr.Approval(err) != "" {
+		return addedClient{a, words.Sentence(httperr.Classify(err).Message)}, nil
 	}
 	return addedClient{Added: a}, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -164,7 +165,7 @@ func showStart(c *call, f *form) error {
 		v.Requested = c.start.Data.requested
 	}
 	if c.started && now.Err != nil {
-		v.Failed = words.Sentence(said(now.Err).Error())
+		v.Failed = words.Sentence(httperr.Expose(now.Err).Error())
 	}
 	var err error
 	if v.Fingerprint, err = c.shownFingerprint(); err != nil {
@@ -198,7 +199,7 @@ func showDone(c *call, now node.Entry) error {
 	if c.started { // what only the one who began it is told
 		v.Founding, v.Account = now.Founding, now.Account
 		if now.Err != nil {
-			v.Warning = words.Sentence(said(now.Err).Error())
+			v.Warning = words.Sentence(httperr.Expose(now.Err).Error())
 		}
 	}
 	if !c.keepsCertificate() {
@@ -288,7 +289,7 @@ func (c *call) takeAdmin(f *form) {
 		if isCode(err) {
 			field = "admin_code"
 		}
-		f.fail(field, "%s", words.Sentence(said(err).Error()))
+		f.fail(field, "%s", words.Sentence(httperr.Expose(err).Error()))
 	}
 }
 

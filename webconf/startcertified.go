@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -18,7 +19,7 @@ func startRequest(c *call) error {
 	f := c.readForm("request")
 	r, err := c.srv.node.Request(c.Request().Context())
 	if err != nil {
-		return said(err)
+		return httperr.Expose(err)
 	}
 	if f.Value("take") == "file" {
 		return c.request(c.srv.node.Name(), r)
@@ -39,7 +40,7 @@ func keyPrint(r *x509.CertificateRequest) string {
 func (c *call) readCertified(name string, secret ...string) (*form, *node.Certified, error) {
 	r := c.Request()
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return nil, nil, invalid("the form data is malformed")
+		return nil, nil, httperr.Invalid("the form data is malformed")
 	}
 	f := c.readForm(name, secret...)
 	owner, pic := c.uploaded("owner"), c.uploaded("identity")

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
@@ -51,8 +53,8 @@ func bringBackup(c *call) error {
 		_, err = c.srv.node.Entrance().Backup().Take(part)
 	}
 	if err != nil {
-		c.drain()
-		return c.again(&form{Name: "file", status: http.StatusUnprocessableEntity}, "package", said(err), showRestore)
+		httpserve.DrainBody(c)
+		return c.again(&form{Name: "file", status: http.StatusUnprocessableEntity}, "package", httperr.Expose(err), showRestore)
 	}
 	return c.redirect("/restore")
 }
@@ -63,7 +65,7 @@ func unlockBackup(c *call) error {
 		return errTooFast
 	}
 	if err := c.srv.node.Entrance().Backup().Unlock(c.Request().Context(), f.code("code")); err != nil {
-		return c.again(f, "code", said(err), showRestore)
+		return c.again(f, "code", httperr.Expose(err), showRestore)
 	}
 	return c.redirect("/restore")
 }
@@ -102,7 +104,7 @@ func restoreCluster(c *call) error {
 		return showRestore(c, f)
 	}
 	if err := c.srv.node.Entrance().Restore(c.Request().Context(), people); err != nil {
-		return c.again(f, "name1", said(err), showRestore)
+		return c.again(f, "name1", httperr.Expose(err), showRestore)
 	}
 	return c.redirect("/")
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -109,13 +110,13 @@ func (c *call) plan(slot string) (*coverage.Plan, string) {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), lookTime)
 	defer cancel()
 	err := c.m.Keys.Look(ctx, slot)
-	if err == nil || judge(err).status >= 500 { // without the cluster there still is the plan as it was
+	if err == nil || httperr.Classify(err).Status >= 500 { // without the cluster there still is the plan as it was
 		var p coverage.Plan
 		if p, err = c.m.Sync.Plan(slot, nil); err == nil {
 			return &p, ""
 		}
 	}
-	return nil, words.Sentence(c.settle(err).message)
+	return nil, words.Sentence(c.settle(err).Message)
 }
 
 // take fills in a plan, and of its keys those that match a text.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -26,7 +27,7 @@ func settleStolen(c *call) error {
 // theftsCSV is the list for spreadsheets.
 func theftsCSV(c *call) error {
 	c.Response().Header().Set("Content-Type", "text/csv; charset=utf-8")
-	c.attach("stolen-keys.csv")
+	httpserve.Attach(c, "stolen-keys.csv")
 	c.Response().WriteHeader(http.StatusOK)
 	return writeThefts(csv.NewWriter(c.Response()), c.m.Thefts())
 }

@@ -8,6 +8,8 @@ import (
 	"mime/multipart"
 	"net/http"
 
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -25,7 +27,7 @@ func uploadFile(c *call) error {
 	c.patience(uploadTime)
 	u, err := c.upload()
 	if err != nil {
-		c.drain()
+		httpserve.DrainBody(c)
 	}
 	if c.Request().Header.Get("Accept") == "application/json" {
 		return c.tellScript(u, err)
@@ -41,14 +43,10 @@ func uploadFile(c *call) error {
 func (c *call) tellScript(u uploaded, err error) error {
 	if err != nil {
 		v := c.settle(err)
-		return c.JSON(v.status, map[string]string{"error": words.Sentence(v.message)})
+		return c.JSON(v.Status, map[string]string{"error": words.Sentence(v.Message)})
 	}
 	return c.JSON(http.StatusOK, map[string]string{"path": u.path, "text": u.line})
 }
-
-// drain reads what is left of an upload that was refused, as far as the limit lets it: clients look at
-// the answer only once they have sent everything.
-func (c *call) drain() { _, _ = io.Copy(io.Discard, c.Request().Body) }
 
 func (c *call) upload() (uploaded, error) {
 	part, err := filePart(c.Request())
@@ -85,11 +83,11 @@ func filePart(r *http.Request) (*multipart.Part, error) {
 		part, err := parts.NextPart()
 		switch {
 		case errors.Is(err, io.EOF):
-			return nil, invalid("Choose the file to upload.")
+			return nil, httperr.Invalid("Choose the file to upload.")
 		case err != nil:
 			return nil, echo.NewHTTPError(http.StatusBadRequest, "the form data is malformed")
 		case part.FormName() == "package" && part.FileName() == "":
-			return nil, invalid("Choose the file to upload.")
+			return nil, httperr.Invalid("Choose the file to upload.")
 		case part.FormName() == "package":
 			return part, nil
 		}

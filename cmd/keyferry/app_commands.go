@@ -157,7 +157,7 @@ the code.`,
 					app.Restart = cluster.Restart{Kind: kind, Target: *target}
 				}
 			}
-			return a.changeApp(c.Context(), app.Name, app, func(path string) error { return a.client().do(c.Context(), http.MethodPut, path, app, nil) })
+			return a.changeApp(c.Context(), app.Name, app, func(path string) error { return a.client().Do(c.Context(), http.MethodPut, path, app, nil) })
 		},
 	}
 	f := c.Flags()
@@ -184,7 +184,7 @@ func (a *app) appRemove() *cobra.Command {
 		Short: "Remove an application from Keyferry; the program itself is not changed",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.changeApp(c.Context(), args[0], cluster.App{}, func(path string) error { return a.client().do(c.Context(), http.MethodDelete, path, nil, nil) })
+			return a.changeApp(c.Context(), args[0], cluster.App{}, func(path string) error { return a.client().Do(c.Context(), http.MethodDelete, path, nil, nil) })
 		},
 	}
 }

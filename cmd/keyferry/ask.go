@@ -56,6 +56,6 @@ func (a *app) tell(method, path string, b body) func(*cobra.Command, []string) e
 		if err != nil {
 			return err
 		}
-		return a.client().do(c.Context(), method, at(path)(args), q, nil)
+		return a.client().Do(c.Context(), method, at(path)(args), q, nil)
 	}
 }

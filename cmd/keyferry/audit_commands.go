@@ -123,7 +123,7 @@ the audit log.`,
 			body := strings.NewReader(fmt.Sprintf(`{"since":%q,"until":%q}`, from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano)))
 			cl := a.client()
 			err = writeWhole(file, func(w io.Writer) error {
-				return cl.send(c.Context(), http.MethodPost, "/audit/export", "application/json", body, func(r io.Reader) error {
+				return cl.Send(c.Context(), http.MethodPost, "/audit/export", "application/json", body, func(r io.Reader) error {
 					_, err := io.Copy(w, r)
 					return err
 				})

@@ -113,7 +113,7 @@ choose other cards later, for example when one is lost. Several cards of one per
 				return err
 			}
 			var v backups.View
-			err := a.client().do(c.Context(), http.MethodPut, "/backups/cards", map[string]any{"need": need, "cards": args}, &v)
+			err := a.client().Do(c.Context(), http.MethodPut, "/backups/cards", map[string]any{"need": need, "cards": args}, &v)
 			return a.show(v.Cards, err, func(row func(...any)) { cardsTable(v.Cards, row) })
 		},
 	})

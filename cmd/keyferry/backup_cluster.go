@@ -52,7 +52,7 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	for i, name := range people {
 		who = append(who, restore.Credentials{Name: name, Password: string(secrets[i+1])})
 	}
-	if err := a.client().do(ctx, http.MethodPost, "/restore", map[string]any{"code": code, "people": who}, nil); err != nil {
+	if err := a.client().Do(ctx, http.MethodPost, "/restore", map[string]any{"code": code, "people": who}, nil); err != nil {
 		return err
 	}
 	fmt.Fprintln(a.out, `The cluster is restored, with this node as its only one. Log in to WebConf, or run "keyferry backup checklist", to see what is left to do.`)

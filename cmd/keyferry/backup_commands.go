@@ -108,7 +108,7 @@ replaced. With --replace, create another code. Older backups still need the old 
 			}
 			defer clear(typed[0])
 			var v backups.View
-			if err := cl.do(c.Context(), http.MethodPut, "/backups/code", struct {
+			if err := cl.Do(c.Context(), http.MethodPut, "/backups/code", struct {
 				Code  string `json:"code"`
 				Again bool   `json:"again,omitempty"`
 			}{string(typed[0]), again}, &v); err != nil {
@@ -165,7 +165,7 @@ func (a *app) sayLeftOut(list []backup.LeftOut) {
 
 func (a *app) backupTo(ctx context.Context, file string) error {
 	return writeWhole(file, func(w io.Writer) error {
-		return a.client().send(ctx, http.MethodPost, "/backups/file", "application/json", nil, func(r io.Reader) error {
+		return a.client().Send(ctx, http.MethodPost, "/backups/file", "application/json", nil, func(r io.Reader) error {
 			_, err := io.Copy(w, r)
 			return err
 		})
@@ -285,7 +285,7 @@ node adds some minutes of its own, so that not all write at the same time.`,
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var v backups.View
-			if err := a.client().do(c.Context(), http.MethodPut, "/backups/plan", map[string]int{"every": every, "at": from}, &v); err != nil {
+			if err := a.client().Do(c.Context(), http.MethodPut, "/backups/plan", map[string]int{"every": every, "at": from}, &v); err != nil {
 				return err
 			}
 			return a.print(v, func(row func(...any)) { backupsTable(v, row) })

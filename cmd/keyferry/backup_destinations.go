@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )
@@ -42,7 +43,7 @@ func storedTable(files []backups.Stored, row func(...any)) {
 }
 
 // drillSource is the backup that was named, or the newest one. Without a destination, it warns of those that cannot be listed.
-func (a *app) drillSource(ctx context.Context, cl *client, args []string, destination string) (backupSource, error) {
+func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, destination string) (backupSource, error) {
 	if len(args) == 1 {
 		return backupAt(args[0], destination)
 	}
@@ -82,7 +83,7 @@ func (a *app) drillSource(ctx context.Context, cl *client, args []string, destin
 func (a *app) withReadable(s backupSource, use func(backupSource) error) error {
 	err := use(s)
 	for _, other := range s.copies {
-		if e, ok := errors.AsType[*apiError](err); !ok || e.Code != "destination" {
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != "destination" {
 			break
 		}
 		fmt.Fprintf(a.err, "Warning: %s\nUsing %s instead.\n", printable(err.Error()), printable(other))

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
@@ -43,14 +44,14 @@ func (s backupSource) close() {
 }
 
 // sendBackup sends a backup and its recovery code to the daemon, and reads the answer.
-func sendBackup(ctx context.Context, c *client, path string, s backupSource, code []byte, slots []string, answer any) error {
+func sendBackup(ctx context.Context, c *api.Client, path string, s backupSource, code []byte, slots []string, answer any) error {
 	out, in := io.Pipe()
 	form := multipart.NewWriter(in)
 	go func() {
 		in.CloseWithError(s.write(form, code, slots))
 	}()
 	defer out.Close() // ends the writer if the daemon does not read to the end
-	return c.send(ctx, http.MethodPost, path, form.FormDataContentType(), out, func(r io.Reader) error { return decode(r, answer) })
+	return c.Send(ctx, http.MethodPost, path, form.FormDataContentType(), out, func(r io.Reader) error { return decode(r, answer) })
 }
 
 func (s backupSource) write(form *multipart.Writer, code []byte, slots []string) error {
@@ -136,7 +137,7 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 }
 
 // drilled waits for the end of a drill and shows its result. The job fails where a key cannot be restored: then there is one, too.
-func (a *app) drilled(ctx context.Context, cl *client, job acts.Job, file string) error {
+func (a *app) drilled(ctx context.Context, cl *api.Client, job acts.Job, file string) error {
 	job, failed := a.wait(ctx, cl, job)
 	path := "/backups/drills/" + segment(strings.TrimPrefix(job.Object, "drill/"))
 	d, err := get[syncpkg.Drill](ctx, cl, path)

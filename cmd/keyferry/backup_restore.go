@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/restore"
@@ -92,9 +93,9 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFrom
 }
 
 // restoreKeys has the daemon restore keys, and follows each import to its end.
-func (a *app) restoreKeys(ctx context.Context, c *client, open restore.Opened, q keysFromBackup) error {
+func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opened, q keysFromBackup) error {
 	jobs, err := post[[]acts.Job](ctx, c, "/backups/keys/"+open.ID, restore.Choice{Keys: q.keys, Deleted: q.deleted, Destroyed: q.destroyed, Foreign: q.other})
-	if refused, ok := errors.AsType[*apiError](err); ok && len(refused.Confirm) > 0 {
+	if refused, ok := errors.AsType[*api.Error](err); ok && len(refused.Confirm) > 0 {
 		flags := strings.Join(refused.Confirm, " --")
 		return fmt.Errorf("%w. Nothing was restored. To confirm, add --%s", err, strings.ReplaceAll(flags, "_", "-"))
 	}
@@ -130,9 +131,9 @@ func (a *app) restoreKeys(ctx context.Context, c *client, open restore.Opened, q
 }
 
 // begunImports finds the imports that have started although other slots were held up.
-func begunImports(ctx context.Context, c *client, open restore.Opened) (jobs []acts.Job) {
+func begunImports(ctx context.Context, c *api.Client, open restore.Opened) (jobs []acts.Job) {
 	var now restore.Opened
-	if c.do(ctx, http.MethodGet, "/backups/keys/"+open.ID, nil, &now) != nil {
+	if c.Do(ctx, http.MethodGet, "/backups/keys/"+open.ID, nil, &now) != nil {
 		return nil // the caller has an error to report already
 	}
 	for _, s := range now.Slots {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 )
@@ -327,7 +328,7 @@ var errNoCard = errors.New("insert one of the cards that protect it")
 
 // collectCards has cards answer until the keys of a backup are open: cards in readers of this machine, or texts that somebody
 // brings. Answers go to path.
-func (a *app) collectCards(ctx context.Context, c *client, path string, open openedBackup, q cardFlags, here bool) (openedBackup, error) {
+func (a *app) collectCards(ctx context.Context, c *api.Client, path string, open openedBackup, q cardFlags, here bool) (openedBackup, error) {
 	asked, err := card.ParseRequest([]byte(open.Cards.Text))
 	if err != nil {
 		return open, err
@@ -345,7 +346,7 @@ func (a *app) collectCards(ctx context.Context, c *client, path string, open ope
 		}
 		next, err := post[openedBackup](ctx, c, path, map[string]string{"answer": answer})
 		if err != nil {
-			if _, refused := errors.AsType[*apiError](err); refused && a.terminal() {
+			if _, refused := errors.AsType[*api.Error](err); refused && a.terminal() {
 				fmt.Fprintf(a.err, "%v\n", err)
 				continue
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/preflight"
 	"github.com/keyferry/keyferry/internal/unixsock"
 	"github.com/keyferry/keyferry/node/modules"
@@ -83,8 +84,8 @@ func findDaemon(ctx context.Context, socket string) preflight.Daemon {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	running, err := get[[]modules.View](ctx, newClient(socket), "/hsm")
-	_, refused := errors.AsType[*apiError](err) // by a new or sealed node, which has no open slot
+	running, err := get[[]modules.View](ctx, api.NewSocketClient(socket), "/hsm")
+	_, refused := errors.AsType[*api.Error](err) // by a new or sealed node, which has no open slot
 	d := preflight.Daemon{PID: int(peer.Pid), UID: peer.Uid, Silent: err != nil && !refused}
 	for _, m := range running {
 		if hsm.MakerOf(m.Info).OnCard() {

@@ -251,7 +251,7 @@ func (a *app) custodianChange() *cobra.Command {
 
 func (a *app) setPassphrase(ctx context.Context, account string, body map[string]any) error {
 	var answer map[string]string
-	if err := a.client().do(ctx, http.MethodPut, "/custodians/"+segment(account), body, &answer); err != nil {
+	if err := a.client().Do(ctx, http.MethodPut, "/custodians/"+segment(account), body, &answer); err != nil {
 		return err
 	}
 	return a.print(answer, func(row func(...any)) { row("Custodian", answer["account"]) })

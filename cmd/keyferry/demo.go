@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/slots"
@@ -81,7 +82,7 @@ type demoNode struct {
 	name   string
 	dir    string
 	conf   config.File
-	api    *client
+	api    *api.Client
 	daemon *exec.Cmd
 	ended  chan struct{}
 }
@@ -208,7 +209,7 @@ func (d *demo) prepareNode(i int, module string) (*demoNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.conf, n.api = c, newClient(c.Socket)
+	n.conf, n.api = c, api.NewSocketClient(c.Socket)
 	return n, os.WriteFile(n.configPath(), b, 0o600)
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -163,7 +164,7 @@ says how many. Run the command once to ask for the approval, and again when it i
 }
 
 // slotsByObject returns the slots of the cluster, by the names that jobs have for them.
-func slotsByObject(ctx context.Context, cl *client) (map[string]cluster.Slot, error) {
+func slotsByObject(ctx context.Context, cl *api.Client) (map[string]cluster.Slot, error) {
 	list, err := get[struct{ Slots []cluster.Slot }](ctx, cl, "/slots")
 	slots := map[string]cluster.Slot{}
 	for _, s := range list.Slots {

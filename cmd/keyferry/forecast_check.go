@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -32,13 +33,14 @@ type restartFacts struct {
 	jobs     []acts.Job
 }
 
-func (a *app) checkRestart(ctx context.Context, c *client, configPath string) error {
+func (a *app) checkRestart(ctx context.Context, socket, configPath string) error {
+	c := api.NewSocketClient(socket)
 	f, err := readRestartFacts(ctx, c)
 	if err != nil {
 		return err
 	}
 	objections := f.objections()
-	if err := sameConfiguration(configPath, c.socket, f.status); err != nil {
+	if err := sameConfiguration(configPath, socket, f.status); err != nil {
 		objections = append(objections, acts.Line(err.Error()))
 	}
 	if len(objections) == 0 { // last, because each attempt logs in to a token
@@ -59,7 +61,7 @@ func (a *app) checkRestart(ctx context.Context, c *client, configPath string) er
 	return err
 }
 
-func readRestartFacts(ctx context.Context, c *client) (f restartFacts, err error) {
+func readRestartFacts(ctx context.Context, c *api.Client) (f restartFacts, err error) {
 	f.program = version()
 	if f.status, err = get[status](ctx, c, "/status"); err != nil || !f.status.Member {
 		return f, err
@@ -156,7 +158,7 @@ func sameConfiguration(path, socket string, s status) error {
 }
 
 // tryStoredCodes lists the slots whose tokens do not accept their stored codes now. The forecast knows only the last daily attempt.
-func tryStoredCodes(ctx context.Context, c *client, list []coverage.SlotForecast) []string {
+func tryStoredCodes(ctx context.Context, c *api.Client, list []coverage.SlotForecast) []string {
 	failed := []string{}
 	for _, s := range list {
 		if _, err := post[slots.View](ctx, c, "/slots/"+segment(s.Slot)+"/try", struct{}{}); err != nil {

@@ -51,7 +51,7 @@ Exit status with --check:
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if check {
 			cfg, _ := config.Read(configPath) // an error is an objection
-			return a.checkRestart(c.Context(), newClient(a.socketOf(c, cfg)), configPath)
+			return a.checkRestart(c.Context(), a.socketOf(c, cfg), configPath)
 		}
 		return show(c, args)
 	}

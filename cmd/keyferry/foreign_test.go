@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -168,7 +169,7 @@ func verifiedOffline(t *testing.T, d *testDemo, packageFile, receipt, half strin
 	t.Helper()
 	store := filepath.Join(t.TempDir(), "certs")
 	d.must(t, 0, "", "ident", "fetch-certs", "all", "--store", store, "--yes")
-	ids, err := get[node.Identities](t.Context(), newClient(d.Nodes[0].Socket), "/identity")
+	ids, err := get[node.Identities](t.Context(), api.NewSocketClient(d.Nodes[0].Socket), "/identity")
 	if err != nil || len(ids.Nodes) != 3 {
 		t.Fatalf("%v: %+v", err, ids)
 	}

@@ -29,9 +29,13 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/daemon", "internal/keyfile", "internal/notify", "internal/preflight", "internal/unixsock", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
-	"webconf":                  {"assets", "cluster", "hsm", "identity", "internal/authn", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/notify/onnode", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "internal/api", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/daemon", "internal/keyfile", "internal/notify", "internal/preflight", "internal/unixsock", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
+	"webconf":                  {"assets", "internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cluster", "hsm", "identity", "internal/authn", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/notify/onnode", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/notify", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
+	"internal/api":             {"backup", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/unixsock"},
+	"internal/apiserver":       {"backup", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/api", "internal/authn", "internal/httperr", "internal/httpserve", "webconf/words"},
+	"internal/httperr":         {"cluster", "hsm", "internal/api", "node", "node/acts", "node/backups", "node/nodekey", "node/people", "node/signing", "syncpkg"},
+	"internal/httpserve":       {"cluster", "internal/api", "internal/httperr", "node", "webconf/words"},
 	"node/apps":                {"cluster", "hsm", "identity", "internal/child", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
 	"node/approvals":           {"cluster", "internal/backedup", "internal/whocan", "node/acts", "node/coverage", "node/people"},
 	"node/audit":               {"cluster", "identity", "node/acts", "node/store", "syncpkg"},
@@ -118,7 +122,7 @@ var house = map[string][]string{
 
 // owners of large libraries. What belongs to a package belongs to its parts, too.
 var owners = map[string][]string{
-	"github.com/labstack/echo":     {"webconf"},
+	"github.com/labstack/echo":     {"webconf", "internal/apiserver", "internal/httperr", "internal/httpserve"},
 	"github.com/gorilla/":          {"internal/authn"},
 	"github.com/hashicorp/raft":    {"cluster", "node/nodetest"},
 	"github.com/ProtonMail/":       {"pubkey"},
@@ -132,7 +136,7 @@ var owners = map[string][]string{
 	"github.com/prometheus/":       {"webconf"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
 	"golang.org/x/crypto":          {"internal/certs", "internal/keyfile", "node", "pubkey"},
-	"net/http":                     {"cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/notify/send", "internal/outward"},
+	"net/http":                     {"internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/notify/send", "internal/outward"},
 }
 
 // TestHouse compares the imports with the picture.

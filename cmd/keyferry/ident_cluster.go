@@ -189,7 +189,7 @@ func (a *app) setEdges(ctx context.Context, edges []edge, trust bool) error {
 	failed := 0
 	for i := range edges {
 		e := &edges[i]
-		if err := a.client().do(ctx, method, trustPath(*e), body, nil); err != nil {
+		if err := a.client().Do(ctx, method, trustPath(*e), body, nil); err != nil {
 			failed++
 			e.Problem = err.Error()
 			continue
@@ -238,7 +238,7 @@ func (a *app) fetchFromCluster(ctx context.Context, t *identTool, list string) e
 
 // chain is the identity certificate of a node and its owner's, as the daemon gives them.
 func (a *app) chain(ctx context.Context, name string) (pic, poc *x509.Certificate, err error) {
-	err = a.client().send(ctx, http.MethodGet, "/identity/nodes/"+segment(name)+"/chain.pem", "", nil, func(r io.Reader) error {
+	err = a.client().Send(ctx, http.MethodGet, "/identity/nodes/"+segment(name)+"/chain.pem", "", nil, func(r io.Reader) error {
 		b, err := io.ReadAll(io.LimitReader(r, 64<<10))
 		if err != nil {
 			return err

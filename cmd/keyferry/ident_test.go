@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -319,7 +320,7 @@ func renewedByCommand(t *testing.T, d *testDemo) {
 	}
 	here := func() node.NodeIdentity {
 		t.Helper()
-		ids, err := get[node.Identities](t.Context(), newClient(d.Nodes[1].Socket), "/identity")
+		ids, err := get[node.Identities](t.Context(), api.NewSocketClient(d.Nodes[1].Socket), "/identity")
 		if err != nil || len(ids.Nodes) != 3 {
 			t.Fatalf("%v: %+v", err, ids)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -13,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/unixsock"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -66,7 +69,7 @@ func TestTrustIsCutOff(t *testing.T) {
 	}{
 		{"the cluster refuses one", func(w http.ResponseWriter) {
 			w.WriteHeader(http.StatusServiceUnavailable)
-			json.NewEncoder(w).Encode(map[string]any{"error": apiError{Code: "no_leader", Message: remedy}})
+			json.NewEncoder(w).Encode(map[string]any{"error": api.Error{Code: "no_leader", Message: remedy}})
 		}, remedy, 1},
 		{"the daemon breaks off one", func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, "EOF", 1},
 		{"the daemon dies", func(http.ResponseWriter) { end() }, "the daemon on", 5},
@@ -107,8 +110,10 @@ func trustWhileOneDies(t *testing.T, d *testDemo) {
 	})
 	puts := 0
 	proxy := &httputil.ReverseProxy{
-		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "keyferry" },
-		Transport: newClient(d.Nodes[0].Socket).http.Transport,
+		Rewrite: func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "keyferry" },
+		Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return unixsock.Dial(ctx, d.Nodes[0].Socket)
+		}},
 	}
 	socket, _ := serveSocket(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {

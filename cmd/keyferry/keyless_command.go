@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 )
@@ -21,7 +22,7 @@ func (a *app) keyless(ctx context.Context, slot string) ([]keysync.KeylessCertif
 // addKeyless appends those certificates to the table of keys, if there are any.
 func (a *app) addKeyless(ctx context.Context, slot string, why bool, row func(...any)) {
 	list, err := a.keyless(ctx, slot)
-	if e, ok := errors.AsType[*apiError](err); ok && e.Code == "not_found" { // the daemon is older than this program
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == "not_found" { // the daemon is older than this program
 		return
 	}
 	switch {

@@ -50,7 +50,7 @@ on offline nodes, as soon as they are back.`,
 			case (id == "") != (on == ""):
 				return errors.New("--end needs --node, as the list shows them")
 			case all || id != "":
-				return a.client().do(c.Context(), http.MethodPost, path+"/end", map[string]string{"id": id, "node": on}, nil)
+				return a.client().Do(c.Context(), http.MethodPost, path+"/end", map[string]string{"id": id, "node": on}, nil)
 			}
 			r, err := get[sessionsOf](c.Context(), a.client(), path)
 			if err != nil {
@@ -129,7 +129,7 @@ the device. Without one-time passwords, the password alone is enough.`,
 				return errors.New("--id needs --remove")
 			}
 			if factor != "" {
-				return a.client().do(c.Context(), http.MethodPost, path+"/remove", map[string]string{"factor": factor, "id": id}, nil)
+				return a.client().Do(c.Context(), http.MethodPost, path+"/remove", map[string]string{"factor": factor, "id": id}, nil)
 			}
 			r, err := get[factorsOf](c.Context(), a.client(), path)
 			if err != nil {

@@ -37,7 +37,7 @@ func (a *app) hsmModules() *cobra.Command {
 	change := func(use, short string, q func(args []string) modules.Changes, args cobra.PositionalArgs) *cobra.Command {
 		return a.dataFlag(&cobra.Command{Use: use, Short: short, Args: args, RunE: func(c *cobra.Command, args []string) error {
 			var m modules.Entry
-			err := a.client().do(c.Context(), http.MethodPut, "/hsm/modules/"+segment(args[0]), q(args), &m)
+			err := a.client().Do(c.Context(), http.MethodPut, "/hsm/modules/"+segment(args[0]), q(args), &m)
 			return a.show(m, err, func(row func(...any)) { moduleRow(m, row) })
 		}})
 	}

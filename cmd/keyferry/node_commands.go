@@ -379,7 +379,7 @@ lists the keys that it had, until you have dealt with them. This cannot be undon
 			case giveUp:
 				path += "?give_up=true"
 			}
-			return a.client().do(c.Context(), http.MethodDelete, path, nil, nil)
+			return a.client().Do(c.Context(), http.MethodDelete, path, nil, nil)
 		},
 	}
 	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share codes of its tokens: the keys in them are lost")
@@ -402,7 +402,7 @@ list shows both names. To declare a node stolen, run "keyferry cluster remove NO
 			case settle == "" && key != "":
 				return errors.New("--key needs --settle RECORD, which names the stolen node")
 			case settle != "":
-				return a.client().do(c.Context(), http.MethodPost, "/cluster/stolen", map[string]string{"record": settle, "key": key}, nil)
+				return a.client().Do(c.Context(), http.MethodPost, "/cluster/stolen", map[string]string{"record": settle, "key": key}, nil)
 			}
 			list, err := get[[]coverage.Theft](c.Context(), a.client(), "/cluster/stolen")
 			return a.show(list, err, func(row func(...any)) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -96,7 +97,7 @@ func settingsByCommand(t *testing.T, d *testDemo) {
 	d.says(t, 0, "cannot be printed", "", "cluster", "set", "notice", "two\nlines")
 	d.says(t, 0, "too long", "", "cluster", "set", "notice", strings.Repeat("x", 5000))
 
-	if _, err := post[settings.View](t.Context(), newClient(d.Nodes[0].Socket), "/cluster/settings/lease", struct{}{}); err != nil {
+	if _, err := post[settings.View](t.Context(), api.NewSocketClient(d.Nodes[0].Socket), "/cluster/settings/lease", struct{}{}); err != nil {
 		t.Fatal(err)
 	}
 	d.settle(t, "node2 sees who changes the settings", func() bool { return strings.Contains(d.must(t, 1, "", "cluster", "settings"), "on node1") })

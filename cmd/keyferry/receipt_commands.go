@@ -70,7 +70,7 @@ func (a *app) bringReceipt(ctx context.Context, path string) (syncpkg.Receipt, e
 		return r, err
 	}
 	defer f.Close()
-	err = a.client().send(ctx, http.MethodPost, "/sync/receipts", "application/jose", f, func(body io.Reader) error { return decode(body, &r) })
+	err = a.client().Send(ctx, http.MethodPost, "/sync/receipts", "application/jose", f, func(body io.Reader) error { return decode(body, &r) })
 	return r, err
 }
 

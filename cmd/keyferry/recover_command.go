@@ -75,7 +75,7 @@ the cluster at its next start, but keeps its tokens and their codes. Then restar
 join with a new invitation: "keyferry join".`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := a.client().do(c.Context(), http.MethodPost, "/cluster/leave", nil, nil); err != nil {
+			if err := a.client().Do(c.Context(), http.MethodPost, "/cluster/leave", nil, nil); err != nil {
 				return err
 			}
 			fmt.Fprintln(a.out, "Now restart the daemon. Then the node can join with an invitation.")

@@ -66,7 +66,7 @@ saved. They are informed, and the audit log records it.`,
 				values[args[i]] = args[i+1]
 			}
 			var v settings.View
-			err := a.client().do(c.Context(), http.MethodPut, "/cluster/settings", map[string]any{"values": values, "take_over": over}, &v)
+			err := a.client().Do(c.Context(), http.MethodPut, "/cluster/settings", map[string]any{"values": values, "take_over": over}, &v)
 			return a.show(v, err, func(row func(...any)) { settingsTable(v, row) })
 		},
 	}

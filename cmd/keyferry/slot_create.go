@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -88,7 +89,7 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 // codeOfNewSlot finds the mode of a new slot where none was chosen, and asks for the code that it needs.
 func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	back, err := get[slots.Return](ctx, a.client(), "/new-slot?"+url.Values{"label": {n.Label}, "module": {n.Module}, "serial": {n.Serial}}.Encode())
-	if e, ok := errors.AsType[*apiError](err); err != nil && (!ok || e.Code != "not_found") { // the daemon may not be restarted yet after an upgrade
+	if e, ok := errors.AsType[*api.Error](err); err != nil && (!ok || e.Code != "not_found") { // the daemon may not be restarted yet after an upgrade
 		return err
 	}
 	if back.Note != "" {
@@ -153,7 +154,7 @@ func (a *app) tellTravel(ctx context.Context, label string) error {
 func confirmed[T any](a *app, fields map[string]*bool, flag string, send func() (T, error)) (T, error) {
 	for {
 		v, err := send()
-		refused, ok := errors.AsType[*apiError](err)
+		refused, ok := errors.AsType[*api.Error](err)
 		if !ok || len(refused.Confirm) == 0 || slices.ContainsFunc(refused.Confirm, func(name string) bool { return fields[name] == nil || *fields[name] }) {
 			return v, err
 		}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 
@@ -43,7 +43,8 @@ As long as no level is set, keys are copied to all tokens.`,
 				return err
 			}
 			for _, name := range strings.Split(nodes, ",") { // without --node: one without a name, which is this one
-				if _, err := post[cluster.Seat](c.Context(), a.client(), "/slots/"+segment(args[0])+"/level", map[string]any{"node": name, "level": level}); err != nil {
+				q := api.SetLevelRequest{SlotRef: api.SlotRef{Slot: args[0]}, Node: name, Level: level}
+				if _, err := api.SetLevel.Call(c.Context(), a.client(), q); err != nil {
 					return err
 				}
 			}

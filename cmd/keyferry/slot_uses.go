@@ -45,7 +45,7 @@ use the token through PKCS#11 are not restricted.
 				method, in = http.MethodGet, nil
 			}
 			var p cluster.Partition
-			err := a.client().do(c.Context(), method, path, in, &p)
+			err := a.client().Do(c.Context(), method, path, in, &p)
 			return a.show(p, err, func(row func(...any)) {
 				row("Display name", cmp.Or(p.Name, "none"))
 				row("Allowed uses", cmp.Or(strings.Join(p.Uses, ", "), "none"))

@@ -165,7 +165,7 @@ func (a *app) setPolicy(c *cobra.Command, label string, body map[string]any, dry
 	if dryRun {
 		body["dry_run"] = true
 		var f keysync.Foresight
-		if err := a.client().do(c.Context(), http.MethodPut, path, body, &f); err != nil {
+		if err := a.client().Do(c.Context(), http.MethodPut, path, body, &f); err != nil {
 			return err
 		}
 		return a.print(f, func(row func(...any)) { foresightTable(f, row) })
@@ -175,7 +175,7 @@ func (a *app) setPolicy(c *cobra.Command, label string, body map[string]any, dry
 	if len(body) == 0 {
 		p, err = get[keysync.SlotSync](c.Context(), a.client(), path)
 	} else {
-		err = a.client().do(c.Context(), http.MethodPut, path, body, &p)
+		err = a.client().Do(c.Context(), http.MethodPut, path, body, &p)
 	}
 	if _, first := body["backup_first"]; err == nil && p.Seal && !p.BackupFirst && (first || c.Flags().Changed("seal")) {
 		fmt.Fprintln(a.err, "Warning: keys are sealed without waiting for a backup, so those that no backup contains by then will be in no backup. To wait for one, use --backup-first.")

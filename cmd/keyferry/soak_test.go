@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/seed"
 )
 
@@ -173,7 +174,7 @@ func (s *soak) change(ctx context.Context, i int, r *mathrand.Rand) {
 // do runs a command and notes what it was told. It returns whether the act is confirmed.
 func (s *soak) do(i int, what changed, args ...string) bool {
 	_, err := s.keyferry(i, "", args...)
-	refusal, refused := errors.AsType[*apiError](err)
+	refusal, refused := errors.AsType[*api.Error](err)
 	if err != nil && strings.Contains(err.Error(), "no daemon answers") {
 		return false // nobody was asked
 	}

@@ -29,6 +29,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -49,7 +50,7 @@ func (d *demo) account(ctx context.Context) error {
 	type firstCode struct{ Code string }
 	first := d.nodes[0]
 	f, err := post[firstCode](ctx, first.api, "/first-code", struct{}{})
-	if api, ok := errors.AsType[*apiError](err); ok && api.Code == "refused" {
+	if api, ok := errors.AsType[*api.Error](err); ok && api.Code == "refused" {
 		return nil // there is one already
 	}
 	if err != nil {

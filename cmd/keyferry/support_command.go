@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/support"
 	toml "github.com/pelletier/go-toml/v2"
@@ -75,7 +76,7 @@ func (a *app) writeBundle(ctx context.Context, o bundleOptions) error {
 
 func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
 	cfg, redacted, err := redactedConfig(o.config, b.Filter)
-	daemon := newClient(o.socket)
+	daemon := api.NewSocketClient(o.socket)
 	b.Add("versions.txt", "the program, the system and the libraries of modules", func() (string, error) { return support.Versions(ctx, version(), cfg.Modules), nil })
 	b.Add("configuration.toml", "the configuration file with its defaults, without secrets", func() (string, error) { return redacted, err })
 	b.Add("status.json", "state and problems, as keyferry status shows them", func() (string, error) { return askJSON(ctx, daemon, "/status") })
@@ -84,7 +85,7 @@ func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
 	b.Add("unit-state.txt", "the state of the unit", func() (string, error) { return support.UnitState(ctx) })
 	b.Add("daemon.log", "the last lines of the log of the running daemon, from its memory", func() (string, error) {
 		log, err := askBriefly[struct{ Text string }](ctx, daemon, "/log")
-		if refused, ok := errors.AsType[*apiError](err); ok && refused.Code == "not_found" {
+		if refused, ok := errors.AsType[*api.Error](err); ok && refused.Code == "not_found" {
 			err = errors.New("the running daemon has an older version, which keeps no log in memory")
 		}
 		if err == nil && log.Text == "" {
@@ -129,14 +130,14 @@ func redactedConfig(path string, filter *support.Filter) (cfg config.File, redac
 }
 
 // askBriefly does not wait long for a daemon that hangs.
-func askBriefly[T any](ctx context.Context, c *client, path string) (T, error) {
+func askBriefly[T any](ctx context.Context, c *api.Client, path string) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	return get[T](ctx, c, path)
 }
 
 // askJSON keeps all fields of an answer, also those that only the daemon's version has.
-func askJSON(ctx context.Context, c *client, path string) (string, error) {
+func askJSON(ctx context.Context, c *api.Client, path string) (string, error) {
 	raw, err := askBriefly[json.RawMessage](ctx, c, path)
 	if err != nil {
 		return "", err

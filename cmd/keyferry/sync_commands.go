@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -98,7 +99,7 @@ func (a *app) syncExport() *cobra.Command {
 }
 
 // wait follows a job to its end. Progress goes to standard error.
-func (a *app) wait(ctx context.Context, c *client, job acts.Job) (acts.Job, error) {
+func (a *app) wait(ctx context.Context, c *api.Client, job acts.Job) (acts.Job, error) {
 	told := 0
 	for {
 		for _, l := range job.Log[min(told, len(job.Log)):] {
@@ -121,9 +122,9 @@ func (a *app) wait(ctx context.Context, c *client, job acts.Job) (acts.Job, erro
 }
 
 // download writes a package to a file, whole or not at all.
-func download(ctx context.Context, c *client, path, file string) error {
+func download(ctx context.Context, c *api.Client, path, file string) error {
 	return writeWhole(file, func(w io.Writer) error {
-		return c.send(ctx, http.MethodGet, path, "", nil, func(r io.Reader) error {
+		return c.Send(ctx, http.MethodGet, path, "", nil, func(r io.Reader) error {
 			_, err := io.Copy(w, r)
 			return err
 		})
@@ -224,8 +225,8 @@ func inspectionTable(i keysync.Inspection, offline bool, row func(...any)) {
 }
 
 // upload streams a file to the daemon.
-func upload(ctx context.Context, c *client, path string, f io.Reader, out any) error {
-	return c.send(ctx, http.MethodPost, path, "application/octet-stream", f, func(r io.Reader) error { return decode(r, out) })
+func upload(ctx context.Context, c *api.Client, path string, f io.Reader, out any) error {
+	return c.Send(ctx, http.MethodPost, path, "application/octet-stream", f, func(r io.Reader) error { return decode(r, out) })
 }
 
 func (a *app) syncImport() *cobra.Command {
@@ -268,7 +269,7 @@ overwritten, so you can repeat an import.`,
 	return a.dataFlag(c)
 }
 
-func (a *app) dryRun(ctx context.Context, c *client, s coverage.Staged) error {
+func (a *app) dryRun(ctx context.Context, c *api.Client, s coverage.Staged) error {
 	p, err := get[keysync.Preview](ctx, c, "/sync/packages/"+s.SHA256+"/preview")
 	if err != nil {
 		return err

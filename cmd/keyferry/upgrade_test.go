@@ -251,7 +251,7 @@ func (u *upgrade) behind(i int) {
 		clients.Go(func() {
 			for range 160 { // together more than the leader keeps of its log
 				name := fmt.Sprintf("app-%d", 1+c%u.apps)
-				if err := u.nodes[0].api.do(u.t.Context(), http.MethodPut, "/applications/"+name, cluster.App{Name: name, Slots: []string{demoCA}, Restart: cluster.Restart{Kind: cluster.RestartNone}}, nil); err != nil {
+				if err := u.nodes[0].api.Do(u.t.Context(), http.MethodPut, "/applications/"+name, cluster.App{Name: name, Slots: []string{demoCA}, Restart: cluster.Restart{Kind: cluster.RestartNone}}, nil); err != nil {
 					u.t.Error(err)
 					return
 				}

@@ -80,7 +80,7 @@ func (a *app) verifyByNode(ctx context.Context, f io.Reader) (*keysync.FileVerdi
 	v := &keysync.FileVerdict{Kind: "package", Findings: []string{}}
 	if keysync.IsReceipt(in) {
 		v.Kind, v.Receipt = "receipt", new(syncpkg.Receipt)
-		err := a.client().send(ctx, http.MethodPost, "/sync/receipts/verify", "application/jose", in, func(r io.Reader) error { return decode(r, v.Receipt) })
+		err := a.client().Send(ctx, http.MethodPost, "/sync/receipts/verify", "application/jose", in, func(r io.Reader) error { return decode(r, v.Receipt) })
 		v.Node = v.Receipt.Node
 		return v, err
 	}

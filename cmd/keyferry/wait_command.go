@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
@@ -120,7 +121,7 @@ func (a *app) waitForAll(ctx context.Context, path string, q url.Values, keys []
 }
 
 // askUntil asks again until the answer is ready or the time is over.
-func askUntil[T any](ctx context.Context, cl *client, path string, q url.Values, timeout time.Duration, ready func(T) bool) (T, error) {
+func askUntil[T any](ctx context.Context, cl *api.Client, path string, q url.Values, timeout time.Duration, ready func(T) bool) (T, error) {
 	until := time.Now().Add(timeout)
 	for {
 		turn := min(max(0, time.Until(until)), waitTurn)

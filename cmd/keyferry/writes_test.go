@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/seed"
 	"github.com/keyferry/keyferry/node"
@@ -264,7 +265,7 @@ func (w *writers) excuse(told error) string {
 		if !bytes.Contains(by, []byte("/keyferry/webconf.")) {
 			return "the request did not meet the fault itself"
 		}
-	} else if e, ok := errors.AsType[*apiError](told); ok && slices.Contains([]string{"no_leader", "uncertain", "behind"}, e.Code) {
+	} else if e, ok := errors.AsType[*api.Error](told); ok && slices.Contains([]api.Code{api.NoLeader, api.Uncertain, api.Behind}, e.Code) {
 		return "there was no leader in time"
 	}
 	return ""

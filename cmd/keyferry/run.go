@@ -1,0 +1,44 @@
+package main
+
+import (
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/spf13/cobra"
+)
+
+// A runFunc is what a command does.
+type runFunc = func(c *cobra.Command, args []string) error
+
+// A requestFunc builds a command's request. It may ask for codes first.
+type requestFunc[Q any] = func(c *cobra.Command, args []string) (Q, error)
+
+// call returns a runFunc that performs one operation and prints its response. With a nil request it
+// sends the zero value, and with a nil table it prints nothing.
+func call[Q, A any](a *app, op api.Op[Q, A], request requestFunc[Q], table func(v A, row func(...any))) runFunc {
+	return func(c *cobra.Command, args []string) (err error) {
+		var q Q
+		if request != nil {
+			if q, err = request(c, args); err != nil {
+				return err
+			}
+		}
+		v, err := op.Call(c.Context(), a.client(), q)
+		if err != nil || table == nil {
+			return err
+		}
+		return a.print(v, func(row func(...any)) { table(v, row) })
+	}
+}
+
+// fromArgs returns a requestFunc that needs only the command's arguments.
+func fromArgs[Q any](request func(args []string) Q) requestFunc[Q] {
+	return func(_ *cobra.Command, args []string) (Q, error) { return request(args), nil }
+}
+
+func slotArg(_ *cobra.Command, args []string) (api.SlotRef, error) {
+	return api.SlotRef{Slot: args[0]}, nil
+}
+
+func keyArgs(_ *cobra.Command, args []string) (api.KeyRef, error) { return keyRef(args), nil }
+
+// keyRef returns the key that the arguments SLOT KEY name.
+func keyRef(args []string) api.KeyRef { return api.KeyRef{Slot: args[0], Key: args[1]} }

@@ -1,0 +1,119 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"mime/multipart"
+	"net"
+	"net/http"
+	"os"
+	"reflect"
+	"syscall"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/unixsock"
+)
+
+// A Client calls operations on one node. It is safe for concurrent use.
+type Client struct {
+	base    string // URL, up to and including Prefix
+	http    *http.Client
+	explain func(error) error // says what to do when the node cannot be reached
+}
+
+// NewSocketClient returns a client for the daemon at a Unix socket.
+func NewSocketClient(path string) *Client {
+	transport := &http.Transport{
+		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return unixsock.Dial(ctx, path) },
+		MaxIdleConnsPerHost: 1,
+		IdleConnTimeout:     30 * time.Second,
+	}
+	explain := func(err error) error {
+		switch {
+		case errors.Is(err, os.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
+			return fmt.Errorf("no daemon answers on %s: start it with \"systemctl start keyferry\" or \"keyferry serve\", or name another socket with --socket", path)
+		case errors.Is(err, os.ErrPermission):
+			return fmt.Errorf("permission denied for the daemon's socket %s: run this as root or as a member of the socket's group", path)
+		}
+		return fmt.Errorf("the daemon on %s: %w", path, err)
+	}
+	return &Client{base: "http://keyferry" + Prefix, http: &http.Client{Transport: transport}, explain: explain}
+}
+
+// Call performs the operation. If the node refuses, the error is an *Error.
+func (o Op[Q, A]) Call(ctx context.Context, c *Client, q Q) (A, error) {
+	var a A
+	target, err := o.Target(q)
+	if err != nil {
+		return a, err
+	}
+	body, mediaType, done, err := o.encode(q)
+	if err != nil {
+		return a, err
+	}
+	defer done()
+	resp, err := c.send(ctx, o.Method, target, mediaType, body)
+	if err != nil {
+		return a, err
+	}
+	if file, ok := any(&a).(*File); ok {
+		_, disposition, _ := mime.ParseMediaType(resp.Header.Get("Content-Disposition")) // a file needs no name
+		*file = File{Name: disposition["filename"], ReadCloser: resp.Body}
+		return a, nil
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusNoContent {
+		return a, nil
+	}
+	if err := json.NewDecoder(resp.Body).Decode(&a); err != nil {
+		return a, fmt.Errorf("the node's response cannot be read: %w", err)
+	}
+	return a, nil
+}
+
+// encode returns the body of a request. The caller calls done once the response has arrived.
+func (o *Operation) encode(request any) (body io.Reader, mediaType string, done func(), err error) {
+	switch o.Consumes {
+	case "":
+		return nil, "", func() {}, nil
+	case JSON:
+		b, err := json.Marshal(request)
+		return bytes.NewReader(b), JSON, func() { clear(b) }, err // it may contain codes
+	case Multipart:
+		r, w := io.Pipe()
+		parts := multipart.NewWriter(w)
+		go func() { w.CloseWithError(request.(form).writeForm(parts)) }()
+		return r, parts.FormDataContentType(), func() { r.Close() }, nil
+	}
+	file, _ := reflect.ValueOf(request).FieldByIndex(o.upload).Interface().(io.Reader)
+	return file, o.Consumes, func() {}, nil
+}
+
+// send returns the response if it reports success. The caller closes its body.
+func (c *Client) send(ctx context.Context, method, target, mediaType string, body io.Reader) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, c.base+target, body)
+	if err != nil {
+		return nil, err
+	}
+	if body != nil {
+		req.Header.Set("Content-Type", mediaType)
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	if resp.StatusCode < 300 {
+		return resp, nil
+	}
+	defer resp.Body.Close()
+	var refusal ErrorResponse
+	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&refusal); err != nil || refusal.Error.Code == "" {
+		return nil, fmt.Errorf("unexpected answer from the daemon: %s", resp.Status)
+	}
+	return nil, &refusal.Error
+}

@@ -1,0 +1,98 @@
+package api
+
+import (
+	"cmp"
+	"net/http"
+	"reflect"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// Prefix is the beginning of the path of every operation.
+const Prefix = "/api/v1"
+
+// Reach says where an operation is served, and to whom.
+type Reach int
+
+const (
+	// SocketOnly operations are served only on the node's Unix socket.
+	SocketOnly Reach = iota
+	// Network operations are also served over HTTPS, to callers with an API token.
+	Network
+	// SigningClients operations are served only over HTTPS, to signing clients.
+	SigningClients
+	// Public operations are served on the socket and over HTTPS, to anybody.
+	Public
+)
+
+// A Spec describes an operation, apart from its types.
+type Spec struct {
+	Name    string // of its variable, and its operationId
+	Summary string // one line, in the imperative
+	Method  string
+	Path    string // after Prefix, with parameters such as :label
+
+	// May is the permission that the caller needs: for the slot in the path, or for any slot if
+	// the path names none. The cluster decides again when it applies a change.
+	May   cluster.Permission
+	Reach Reach
+
+	// Always operations need no permission on the socket, and are served there also while the
+	// node is new, sealed or removed from its cluster.
+	Always bool
+
+	// MaxBody limits the request body, in bytes. The default is MaxJSON for POST and PUT.
+	MaxBody int64
+
+	// Lenient operations accept any JSON body and ignore it, as their released versions did.
+	Lenient bool
+
+	// Produces is the media type of a File response.
+	Produces string
+}
+
+// An Operation is an Op of any types.
+type Operation struct {
+	Spec
+	Request, Response reflect.Type
+	Params            []Param
+	Consumes          string // media type of the request body, or empty if there is none
+	Example           any    // a Request
+
+	upload []int // index of the request's field that is the body, if it has one
+}
+
+// An Op is an operation that takes a request of type Q and responds with an A.
+type Op[Q, A any] struct{ *Operation }
+
+var operations []*Operation
+
+// Operations returns all operations, ordered by file and then as declared.
+func Operations() []*Operation { return slices.Clone(operations) }
+
+// declare adds an operation to the table. The example is a realistic request, for the documentation.
+func declare[A, Q any](s Spec, example Q) Op[Q, A] {
+	o := &Operation{Spec: s, Request: reflect.TypeFor[Q](), Response: reflect.TypeFor[A](), Example: example}
+	if s.Method == http.MethodPost || s.Method == http.MethodPut {
+		o.Consumes, o.MaxBody = JSON, cmp.Or(s.MaxBody, MaxJSON)
+	}
+	o.readTags()
+	operations = append(operations, o)
+	return Op[Q, A]{o}
+}
+
+// Media types of request bodies.
+const (
+	JSON      = "application/json"
+	Multipart = "multipart/form-data"
+)
+
+// Shorter names for the declarations.
+const (
+	get  = http.MethodGet
+	head = http.MethodHead
+	post = http.MethodPost
+	put  = http.MethodPut
+	del  = http.MethodDelete
+)

@@ -1,0 +1,86 @@
+package apiserver
+
+import (
+	"net/http"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
+)
+
+// A route is an operation with its handler.
+type route struct {
+	op    *api.Operation
+	serve func(*call) error
+}
+
+// handle binds an operation to its handler.
+func handle[Q, A any](op api.Op[Q, A], handler func(*call, Q) (A, error)) route {
+	find := func(*call, Q) (api.None, error) { return api.None{}, nil }
+	return handleObject(op, find, func(c *call, _ api.None, q Q) (A, error) { return handler(c, q) })
+}
+
+// handleObject binds an operation on an object that must exist. The function find gets the request
+// before its body is decoded, so that a missing object is reported before a wrong body.
+func handleObject[Q, A, T any](op api.Op[Q, A], find func(*call, Q) (T, error), handler func(*call, T, Q) (A, error)) route {
+	return route{op.Operation, func(c *call) error {
+		q, body, err := readRequest(c, op)
+		if err != nil {
+			return err
+		}
+		defer clear(body) // it may contain codes
+		object, err := find(c, q)
+		if err != nil {
+			return err
+		}
+		if err := decodeBody(c, op, body, &q); err != nil {
+			return err
+		}
+		a, err := handler(c, object, q)
+		if err != nil {
+			if op.Consumes != api.JSON {
+				httpserve.DrainBody(c.http)
+			}
+			return err
+		}
+		return respond(c, a)
+	}}
+}
+
+// handleFile binds a download to a handler that writes the response.
+func handleFile[Q any](op api.Op[Q, api.File], handler func(*call, Q) error) route {
+	return handle(op, func(c *call, q Q) (api.File, error) { return api.File{}, handler(c, q) })
+}
+
+// readRequest returns the request with its parameters, and its JSON body.
+func readRequest[Q, A any](c *call, op api.Op[Q, A]) (q Q, body []byte, err error) {
+	if op.Consumes == api.JSON && !c.fromPage {
+		if body, err = httpserve.BufferBody(c.http); err != nil {
+			return q, nil, err
+		}
+	}
+	if err := op.ReadParams(&q, c.http.Param, c.http.QueryParams()); err != nil {
+		clear(body)
+		return q, nil, httperr.Invalid("%w", err)
+	}
+	return q, body, nil
+}
+
+func respond(c *call, response any) error {
+	status := http.StatusOK
+	switch r := response.(type) {
+	case api.File: // sent by the handler
+		return nil
+	case api.None:
+		return c.http.NoContent(http.StatusNoContent)
+	case interface{ StartedJobID() string }:
+		status = http.StatusAccepted
+		setLocation(c.http, "/jobs/"+r.StartedJobID())
+	case interface{ PendingApproval() string }:
+		if id := r.PendingApproval(); id != "" {
+			status = http.StatusAccepted
+			setLocation(c.http, "/approvals/"+id)
+		}
+	}
+	return c.http.JSON(status, response)
+}

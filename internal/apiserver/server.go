@@ -1,0 +1,129 @@
+// Package apiserver serves the operations of package api, on the node's Unix socket and over HTTPS.
+//
+// Each operation has one handler, a function from its request to its response. Authentication,
+// authorization, limits, decoding and errors are the same for all, and are not the handler's concern.
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/labstack/echo/v4"
+)
+
+// Config is what a Server needs.
+type Config struct {
+	Node      *node.Node
+	Log       *slog.Logger
+	Situation *situation.Source // shared with the pages, so that keys are compared once
+	Running   context.Context   // ends requests that wait when the node stops
+
+	Certificate   *webcert.Store             // of the console
+	Fingerprint   func() (string, error)     // of the certificate that a browser gets at the node's URL
+	BehindProxy   func() bool                // reports whether reverse proxies are configured
+	ClientAddress func(*http.Request) string // considers trusted proxies
+
+	Reloader  Reloader     // nil if there is no configuration file
+	RecentLog fmt.Stringer // the last lines of Log; may be nil
+}
+
+// A Reloader reads the configuration file of the daemon again.
+type Reloader interface {
+	Reload(context.Context, cluster.Actor) (node.Reloaded, error)
+}
+
+// A Server serves the API of one node.
+type Server struct {
+	cfg    Config
+	routes []route
+}
+
+// New returns a server for all operations.
+func New(cfg Config) *Server { return &Server{cfg: cfg, routes: allRoutes()} }
+
+func allRoutes() []route {
+	return slices.Concat(
+		jobRoutes(),
+
+		// Nodes and people.
+
+		// Slots and their codes.
+		slotRoutes(),
+
+		// Keys and backups.
+
+	)
+}
+
+// newRouter serves routes to the callers that admit lets in.
+func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(api.Reach) bool) *echo.Echo {
+	e := httpserve.NewRouter(httpserve.Config{Log: s.cfg.Log, WebURL: s.cfg.Node.WebURL(), ClientAddress: s.cfg.ClientAddress}, s.sendError)
+	for _, r := range s.routes {
+		if !serves(r.op.Reach) {
+			continue
+		}
+		e.Add(r.op.Method, api.Prefix+r.op.Path, func(ec echo.Context) error {
+			httpserve.LimitBody(ec, r.op.MaxBody)
+			c, err := s.newCall(ec)
+			if err != nil {
+				return err
+			}
+			err = admit(c, r.op)
+			httpserve.LogActor(ec, c.actor)
+			if err != nil {
+				return err
+			}
+			return r.serve(c)
+		})
+	}
+	return e
+}
+
+func (s *Server) newCall(ec echo.Context) (*call, error) {
+	m, err := s.cfg.Node.Member()
+	if err != nil && !errors.Is(err, node.ErrNotMember) && !errors.Is(err, nodekey.ErrSealed) {
+		return nil, err
+	}
+	return &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
+}
+
+// ServeFile lets a page of the console send the file of an operation to a person who is logged in.
+// The page's path must have the parameters of the operation's.
+func (s *Server) ServeFile(ec echo.Context, m *node.Member, actor cluster.Actor, op *api.Operation) error {
+	c := &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, actor: actor, fromPage: true}
+	if err := c.authorizeOperation(op); err != nil {
+		return err
+	}
+	return s.routes[slices.IndexFunc(s.routes, func(r route) bool { return r.op == op })].serve(c)
+}
+
+func (s *Server) sendError(err error, ec echo.Context) {
+	r := httpserve.Report(ec, s.cfg.Log, err)
+	if ec.Response().Committed {
+		return
+	}
+	e := api.Error{Code: r.Code, Message: r.Message, Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err)}
+	if e.Approval != "" {
+		setLocation(ec, "/approvals/"+e.Approval)
+	}
+	if err := ec.JSON(r.Status, api.ErrorResponse{Error: e}); err != nil {
+		s.cfg.Log.Debug("a response was not sent", "error", err)
+	}
+}
+
+// setLocation tells the caller what to poll.
+func setLocation(ec echo.Context, path string) {
+	ec.Response().Header().Set("Location", api.Prefix+path)
+}

@@ -1,0 +1,67 @@
+package apiserver
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"os/user"
+	"strconv"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"golang.org/x/sys/unix"
+)
+
+// SocketHandler returns the API for the Unix socket, whose file permissions decide who may use it.
+// Each caller acts as the node's console. The http.Server needs ConnContext.
+func (s *Server) SocketHandler() http.Handler {
+	return s.newRouter(admitLocal, func(r api.Reach) bool { return r != api.SigningClients })
+}
+
+func admitLocal(c *call, op *api.Operation) (err error) {
+	if c.actor, err = SocketActor(c.ctx); err != nil || op.Always || op.Reach == api.Public {
+		return err
+	}
+	return c.authorizeOperation(op)
+}
+
+type uidKey struct{}
+
+// ConnContext records which user is at the other end of a Unix socket (unix(7), SO_PEERCRED).
+func ConnContext(ctx context.Context, c net.Conn) context.Context {
+	conn, ok := c.(*net.UnixConn)
+	if !ok {
+		return ctx
+	}
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return ctx
+	}
+	var cred *unix.Ucred
+	var credErr error
+	err = raw.Control(func(fd uintptr) { cred, credErr = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) })
+	if err != nil || credErr != nil {
+		return ctx
+	}
+	return context.WithValue(ctx, uidKey{}, cred.Uid)
+}
+
+// SocketActor looks up the user for each request, because a slow directory service must not delay accepting connections.
+func SocketActor(ctx context.Context) (cluster.Actor, error) {
+	uid, ok := ctx.Value(uidKey{}).(uint32)
+	if !ok {
+		return cluster.Actor{}, &cluster.Error{Code: cluster.Denied, Message: "the caller is not known: the API is served only on the node's Unix socket"}
+	}
+	return cluster.Actor{Kind: cluster.ByConsole, Name: userName(uid)}, nil
+}
+
+// userName returns the name of a user, or the number if there is no name that fits into the audit log.
+func userName(uid uint32) string {
+	id := strconv.FormatUint(uint64(uid), 10)
+	u, err := user.LookupId(id)
+	if err != nil || u.Username == "" || len(u.Username) > 64 || strings.TrimSpace(u.Username) != u.Username {
+		return "uid " + id
+	}
+	return u.Username
+}

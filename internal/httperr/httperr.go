@@ -1,0 +1,186 @@
+// Package httperr decides what a caller is told about an error: the HTTP status, the API's code
+// and a message. Pages and the API share it.
+//
+// Only errors that are written for people keep their text. Any other becomes an internal error,
+// because its text may contain paths or other details of the node.
+package httperr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"syscall"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/labstack/echo/v4"
+)
+
+// A Response is what a caller is told about an error.
+type Response struct {
+	Status     int
+	Code       api.Code
+	Message    string        // empty for an internal error
+	RetryAfter time.Duration // zero if not known
+}
+
+// An Error is an error whose text is meant for the caller.
+type Error struct {
+	Status     int
+	Code       api.Code
+	RetryAfter time.Duration
+	Err        error
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+func (e *Error) Unwrap() error { return e.Err }
+
+// New returns an error whose text is meant for the caller.
+func New(status int, code api.Code, format string, args ...any) error {
+	return &Error{Status: status, Code: code, Err: fmt.Errorf(format, args...)}
+}
+
+// Invalid returns an error that says what is wrong with a request.
+func Invalid(format string, args ...any) error {
+	return New(http.StatusBadRequest, api.Invalid, format, args...)
+}
+
+// NotFound returns an error that says what does not exist.
+func NotFound(format string, args ...any) error {
+	return New(http.StatusNotFound, api.NotFound, format, args...)
+}
+
+// TooManyAttempts returns the error for an address that has tried too many passwords or tokens.
+func TooManyAttempts(retryAfter time.Duration) error {
+	return &Error{http.StatusTooManyRequests, api.Throttled, retryAfter, errors.New("too many attempts from your address: wait a moment and try again")}
+}
+
+// Expose lets the caller see the text of any error. It is for administrators who set up a node,
+// and need to know why that fails.
+func Expose(err error) error {
+	if err == nil || Classify(err).Code != api.Internal {
+		return err
+	}
+	return &Error{Status: http.StatusConflict, Code: api.Refused, Err: err}
+}
+
+// crowdWait is about the time that it takes to check the passwords of all who wait to log in.
+const crowdWait = 5 * time.Second
+
+// Classify returns what the caller is told about err.
+func Classify(err error) Response {
+	text := err.Error()
+	if e, ok := errors.AsType[*Error](err); ok {
+		return Response{e.Status, e.Code, text, e.RetryAfter}
+	}
+	if e, ok := errors.AsType[*signing.Error](err); ok {
+		return Response{e.Status, api.Code(e.Code), text, e.Retry}
+	}
+	if _, ok := errors.AsType[backups.DestinationError](err); ok {
+		return Response{http.StatusConflict, api.Destination, text, 0}
+	}
+	if e, ok := errors.AsType[*people.WaitError](err); ok {
+		return Response{http.StatusTooManyRequests, api.Throttled, text, time.Until(e.Until)}
+	}
+	if e, ok := errors.AsType[*cluster.Error](err); ok {
+		if r, known := clusterResponses[e.Code]; known {
+			r.Message = text
+			return r
+		}
+	}
+	if _, ok := errors.AsType[syncpkg.Kind](err); ok {
+		return Response{http.StatusUnprocessableEntity, api.BadPackage, text, 0}
+	}
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return Response{http.StatusRequestEntityTooLarge, api.Invalid, "the request is too large", 0}
+	}
+	if e, ok := errors.AsType[*echo.HTTPError](err); ok {
+		return classifyEcho(e)
+	}
+	return classifySentinel(err)
+}
+
+var clusterResponses = map[cluster.Code]Response{
+	cluster.Invalid:       {Status: http.StatusBadRequest, Code: api.Invalid},
+	cluster.Denied:        {Status: http.StatusForbidden, Code: api.Denied},
+	cluster.NotFound:      {Status: http.StatusNotFound, Code: api.NotFound},
+	cluster.Conflict:      {Status: http.StatusConflict, Code: api.Conflict},
+	cluster.Expired:       {Status: http.StatusConflict, Code: api.Expired},
+	cluster.Upgrade:       {Status: http.StatusConflict, Code: api.Upgrade},
+	cluster.Full:          {Status: http.StatusConflict, Code: api.Full},
+	cluster.NeedsApproval: {Status: http.StatusConflict, Code: api.NeedsApproval},
+	cluster.Changed:       {Status: http.StatusConflict, Code: api.Changed},
+	cluster.NoLeader:      {Status: http.StatusServiceUnavailable, Code: api.NoLeader},
+	cluster.Uncertain:     {Status: http.StatusServiceUnavailable, Code: api.Uncertain},
+	cluster.Behind:        {Status: http.StatusServiceUnavailable, Code: api.Behind},
+}
+
+func classifyEcho(e *echo.HTTPError) Response {
+	r := Response{Status: e.Code, Code: api.Invalid, Message: http.StatusText(e.Code)}
+	switch e.Code {
+	case http.StatusNotFound:
+		r.Code, r.Message = api.NotFound, "there is no page at this address"
+	case http.StatusMethodNotAllowed:
+		r.Message = "this address does not support this method"
+	case http.StatusBadRequest:
+		if text, ok := e.Message.(string); ok {
+			r.Message = text
+		}
+	}
+	return r
+}
+
+func classifySentinel(err error) Response {
+	text := err.Error()
+	_, fromHSM := errors.AsType[*hsm.Error](err)
+	switch {
+	case errors.Is(err, people.ErrLogin), errors.Is(err, people.ErrCode), errors.Is(err, people.ErrTooLate):
+		return Response{http.StatusUnauthorized, api.Denied, text, 0}
+	case errors.Is(err, people.ErrCrowd):
+		return Response{http.StatusServiceUnavailable, api.Unavailable, text, crowdWait}
+	case errors.Is(err, node.ErrNotMember):
+		return Response{http.StatusConflict, api.NotMember, text, 0}
+	case errors.Is(err, nodekey.ErrSealed):
+		return Response{http.StatusServiceUnavailable, api.Sealed, text, 0}
+	case acts.IsRefusal(err):
+		return Response{http.StatusConflict, api.Refused, text, 0}
+	case errors.Is(err, syscall.ENOSPC):
+		return Response{http.StatusInsufficientStorage, api.DiskFull, "the disk of this node is full: free some space, check whether the action was completed, and repeat it if not", 0}
+	case errors.Is(err, syscall.EIO):
+		return Response{http.StatusInternalServerError, api.DiskError, "the disk of this node failed to write: check whether the action was completed, and have the disk checked", 0}
+	case errors.Is(err, hsm.Internal):
+	case fromHSM:
+		return Response{http.StatusServiceUnavailable, api.Unavailable, text, 0}
+	case errors.Is(err, context.DeadlineExceeded):
+		return Response{http.StatusServiceUnavailable, api.Unavailable, "the action took too long: try again, and check the node's log if it happens again", 0}
+	}
+	return Response{Status: http.StatusInternalServerError, Code: api.Internal}
+}
+
+// Approval returns the ID of the request for approval that err reports, or "".
+func Approval(err error) string {
+	if e, ok := errors.AsType[*cluster.Error](err); ok && e.Code == cluster.NeedsApproval {
+		return e.Approval
+	}
+	return ""
+}
+
+// Unconfirmed returns the fields that a request must set to true to avoid err.
+func Unconfirmed(err error) (fields []string) {
+	if u, ok := errors.AsType[*acts.Unconfirmed](err); ok {
+		for _, n := range u.Needs {
+			fields = append(fields, n.Field)
+		}
+	}
+	return fields
+}

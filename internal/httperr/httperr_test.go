@@ -1,0 +1,81 @@
+package httperr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/people"
+	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/labstack/echo/v4"
+)
+
+// Each kind of error has its status and code, and only text written for people is shown.
+func TestClassify(t *testing.T) {
+	clusterError := func(c cluster.Code) error {
+		return fmt.Errorf("nothing was done: %w", &cluster.Error{Code: c, Message: "the reason"})
+	}
+	for _, c := range []struct {
+		err    error
+		status int
+		code   api.Code
+	}{
+		{clusterError(cluster.Invalid), 400, "invalid"},
+		{clusterError(cluster.Denied), 403, "denied"},
+		{clusterError(cluster.NotFound), 404, "not_found"},
+		{clusterError(cluster.Conflict), 409, "conflict"},
+		{clusterError(cluster.Expired), 409, "expired"},
+		{clusterError(cluster.NoLeader), 503, "no_leader"},
+		{clusterError(cluster.Uncertain), 503, "uncertain"},
+		{clusterError(cluster.Behind), 503, "behind"},
+		{clusterError(cluster.Upgrade), 409, "upgrade"},
+		{clusterError(cluster.Full), 409, "full"},
+		{clusterError(cluster.NeedsApproval), 409, "needs_approval"},
+		{clusterError(cluster.Changed), 409, "changed"},
+		{clusterError(cluster.Internal), 500, "internal"},
+		{&syncpkg.Error{Kind: syncpkg.ErrExpired, Err: errors.New("the reason")}, 422, "package"},
+		{fmt.Errorf("a reason: %w", &hsm.Error{Code: hsm.Down}), 503, "unavailable"},
+		{&hsm.Error{Code: hsm.Timeout}, 503, "unavailable"},
+		{&hsm.Error{Code: hsm.Device, RV: 5}, 503, "unavailable"},
+		{&hsm.Error{Code: hsm.Internal}, 500, "internal"},
+		{&people.WaitError{Until: time.Now().Add(time.Minute)}, 429, "throttled"},
+		{people.ErrLogin, 401, "denied"},
+		{node.ErrNotMember, 409, "not_member"},
+		{TooManyAttempts(time.Second), 429, "throttled"},
+		{NotFound("no such thing"), 404, "not_found"},
+		{echo.ErrNotFound, 404, "not_found"},
+		{echo.ErrMethodNotAllowed, 405, "invalid"},
+		{&http.MaxBytesError{}, 413, "invalid"},
+		{context.DeadlineExceeded, 503, "unavailable"},
+		{&fs.PathError{Op: "write", Path: "/secret/path", Err: syscall.ENOSPC}, 507, "disk_full"},
+		{&fs.PathError{Op: "write", Path: "/secret/path", Err: syscall.EIO}, 500, "disk_error"},
+		{errors.New("the disk is on fire"), 500, "internal"},
+		{fmt.Errorf("open /secret/path: %w", errors.New("no")), 500, "internal"},
+	} {
+		v := Classify(c.err)
+		if v.Status != c.status || v.Code != c.code {
+			t.Errorf("%v: %d %s, want %d %s", c.err, v.Status, v.Code, c.status, c.code)
+		}
+		if (v.Message == "") != (c.code == "internal") {
+			t.Errorf("%v: the message is %q", c.err, v.Message)
+		}
+	}
+	if v := Classify(&people.WaitError{Until: time.Now().Add(time.Minute)}); v.RetryAfter < 50*time.Second {
+		t.Errorf("to try again after %v", v.RetryAfter)
+	}
+	if v := Classify(Expose(errors.New("the disk is on fire"))); v.Code != "refused" || v.Message != "the disk is on fire" {
+		t.Errorf("Expose: %+v", v)
+	}
+	if err := clusterError(cluster.Invalid); Expose(err) != err || Expose(nil) != nil {
+		t.Error("Expose changes what is told anyway")
+	}
+}
