@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/browsertest"
+	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -146,7 +147,7 @@ func (b *tab) screenshot(name string) {
 	}
 }
 
-func (b *tab) login(webconf string, a readyAdmin) {
+func (b *tab) login(webconf string, a demo.ReadyAdmin) {
 	b.t.Helper()
 	b.visit(webconf)
 	b.fill("name", a.User)
@@ -182,7 +183,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.see("Active")
 	b.screenshot("story-2-slots")
 	b.menu("Key coverage")
-	b.see(storyLabel)
+	b.see(demo.StoryLabel)
 	b.see("missing on some nodes")
 	b.see("Only node1 holds")
 	b.screenshot("story-3-coverage")
@@ -205,10 +206,10 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.do("choose the file", chromedp.SetUploadFiles(chromedp.CSS(`input[type=file]`), []string{file}))
 	b.click("Upload and preview")
 	b.see("Import preview")
-	b.see(storyLabel)
+	b.see(demo.StoryLabel)
 	b.see("1 key to import")
 	b.screenshot("story-6-preview")
-	if k, _ := d.coverage(t, 1, storyLabel); k.Nodes["node2"] != coverage.Missing {
+	if k, _ := d.coverage(t, 1, demo.StoryLabel); k.Nodes["node2"] != coverage.Missing {
 		t.Errorf("after the preview the key is %s", k.Nodes["node2"])
 	}
 	b.send("Import 1 key")
@@ -234,13 +235,13 @@ func signAfterStory(t *testing.T, d *testDemo) {
 	dir := t.TempDir()
 	cert, public := filepath.Join(dir, "cert.der"), filepath.Join(dir, "public.der")
 	f := foreign{d, 0}
-	f.pkcs11Tool(t, "--read-object", "--type", "cert", "--id", storyID, "--output-file", cert)
+	f.pkcs11Tool(t, "--read-object", "--type", "cert", "--id", demo.StoryID, "--output-file", cert)
 	pem := f.run(t, "openssl", "x509", "-inform", "DER", "-in", cert, "-noout", "-pubkey")
 	if err := os.WriteFile(public+".pem", pem, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	f.run(t, "openssl", "pkey", "-pubin", "-in", public+".pem", "-outform", "DER", "-out", public)
 	for i := 1; i < demoNodes; i++ {
-		foreign{d, i}.signAndVerify(t, storyID, public)
+		foreign{d, i}.signAndVerify(t, demo.StoryID, public)
 	}
 }

@@ -63,7 +63,7 @@ func TestDemo(t *testing.T) {
 func checkReady(t *testing.T, d *testDemo, dir string, base int) {
 	t.Helper()
 	if len(d.Nodes) != 3 || d.Admin.User != "admin" || d.Admin.Password == "" {
-		t.Errorf("ready: %+v", d.readyFile)
+		t.Errorf("ready: %+v", d.Ready)
 	}
 	for i, n := range d.Nodes {
 		if n.Name != fmt.Sprintf("node%d", i+1) || n.WebConf != fmt.Sprintf("https://127.0.0.1:%d", base+i) || !strings.HasPrefix(n.Socket, filepath.Join(dir, n.Name)) ||

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/json"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -85,7 +85,7 @@ func (f foreign) writePublic(t testing.TB, label, file string) {
 	var key *ecdsa.PublicKey
 	err := errors.New("not listed yet")
 	for try := 0; err != nil && try < 20; try++ { // while another process writes, SoftHSM may not show it
-		key, err = listedKey(string(f.pkcs11Tool(t, "--list-objects", "--type", "pubkey")), label, elliptic.P256())
+		key, err = demo.ParseListedKey(string(f.pkcs11Tool(t, "--list-objects", "--type", "pubkey")), label, elliptic.P256())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -96,32 +96,6 @@ func (f foreign) writePublic(t testing.TB, label, file string) {
 	}
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// TestListedKey reads listings as OpenSC 0.23 and 0.27 print them.
-func TestListedKey(t *testing.T) {
-	const other = "Public Key Object; EC  EC_POINT 256 bits\n  EC_POINT:   044104%s\n  label:      another\n  ID:         01\n"
-	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	raw, err := k.PublicKey.Bytes()
-	if err != nil {
-		t.Fatal(err)
-	}
-	point := fmt.Sprintf("0441%x", raw)
-	for version, list := range map[string]string{
-		"0.23": "Public Key Object; EC  EC_POINT 256 bits\n  EC_POINT:   " + point + "\n  EC_PARAMS:  06082a8648ce3d030107\n  label:      CA 1\n  ID:         f0\n",
-		"0.27": "Public Key Object; EC  EC_POINT 256 bits\n  EC Point:   " + point[:64] + "\n              " + point[64:128] + "\n              " + point[128:] + "\n  EC Params:  06:08:2a\n  label:      CA 1\n  ID:         240 (0xf0)\n",
-	} {
-		list = fmt.Sprintf(other, strings.Repeat("11", 64)) + list
-		if got, err := listedKey(list, "CA 1", elliptic.P256()); err != nil || !got.Equal(&k.PublicKey) {
-			t.Errorf("%s: %v, %v", version, got, err)
-		}
-		if got, err := listedKey(list, "CA", elliptic.P256()); err == nil {
-			t.Errorf("%s: a key that is not listed is %v", version, got)
-		}
 	}
 }
 

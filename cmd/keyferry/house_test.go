@@ -29,7 +29,7 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":             {"backup", "card", "card/reader", "internal/api", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/daemon", "internal/keyfile", "internal/notify", "internal/preflight", "internal/unixsock", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
+	"cmd/keyferry":             {"backup", "card", "card/reader", "internal/api", "cluster", "hsm", "hsm/worker", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/config", "internal/configure", "internal/daemon", "internal/demo", "internal/keyfile", "internal/notify", "internal/preflight", "internal/unixsock", "internal/webcert", "internal/support", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words"},
 	"webconf":                  {"assets", "internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cluster", "hsm", "identity", "internal/authn", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/notify/onnode", "internal/proxies", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words"},
 	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/notify", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"internal/api":             {"backup", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/unixsock"},
@@ -93,6 +93,7 @@ var house = map[string][]string{
 	"internal/support":         {"internal/config"},
 	"internal/unixsock":        {},
 	"internal/daemon":          {"cluster", "hsm", "internal/config", "internal/membernote", "internal/support", "internal/unixsock", "internal/webcert", "node", "node/acts", "node/backups", "node/nodekey", "webconf"},
+	"internal/demo":            {"cluster", "internal/api", "internal/config", "node", "node/coverage", "node/slots"},
 	"internal/seed":            {},
 	"internal/doclinks":        {},
 	"internal/packaging":       {},
@@ -132,11 +133,11 @@ var owners = map[string][]string{
 	"github.com/miekg/pkcs11":      {"hsm/worker", "card/reader", "bench", "hsm/hsmtest"}, // the last stands for other programs
 	"github.com/wneessen/go-mail":  {"internal/notify/send"},
 	"github.com/spf13/cobra":       {"cmd/keyferry"},
-	"github.com/pelletier/go-toml": {"cmd/keyferry", "internal/config"},
+	"github.com/pelletier/go-toml": {"cmd/keyferry", "internal/config", "internal/demo"},
 	"github.com/prometheus/":       {"webconf"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
 	"golang.org/x/crypto":          {"internal/certs", "internal/keyfile", "node", "pubkey"},
-	"net/http":                     {"internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/notify/send", "internal/outward"},
+	"net/http":                     {"internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/demo", "internal/notify/send", "internal/outward"},
 }
 
 // TestHouse compares the imports with the picture.

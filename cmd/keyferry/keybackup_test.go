@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -56,7 +57,7 @@ func TestOperatorRestoresKey(t *testing.T) {
 	n.must("", "init", "--name", "pki")
 	n.must(caCode+"\n", "slots", "create", "payments", "--mode", "manual")
 	ca.token("--keypairgen", "--key-type", "EC:prime256v1", "--label", "ca-2026", "--id", "ca26", "--usage-sign", "--extractable")
-	public, err := listedKey(ca.token("--list-objects", "--type", "pubkey"), "ca-2026", elliptic.P256())
+	public, err := demo.ParseListedKey(ca.token("--list-objects", "--type", "pubkey"), "ca-2026", elliptic.P256())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/demo"
 )
 
 var loadTime = flag.Duration("load", 30*time.Second, "how long BenchmarkLoad lasts")
@@ -167,7 +168,7 @@ func (s *siege) do(ctx context.Context, c *http.Client, method, path, kind strin
 
 const formType = "application/x-www-form-urlencoded"
 
-func (s *siege) login(ctx context.Context, c *http.Client, who readyAdmin) (status int, cookie string) {
+func (s *siege) login(ctx context.Context, c *http.Client, who demo.ReadyAdmin) (status int, cookie string) {
 	r, err := s.do(ctx, c, http.MethodPost, "/login", formType, strings.NewReader(url.Values{"name": {who.User}, "password": {who.Password}}.Encode()))
 	if err != nil {
 		return 0, err.Error()
@@ -292,7 +293,7 @@ func (s *siege) guess(i, times int) {
 	c := s.client(fmt.Sprintf("127.0.2.%d", 1+i))
 	defer c.CloseIdleConnections()
 	for n := 0; n < times && s.ctx.Err() == nil; n++ {
-		if status, _ := s.login(s.ctx, c, readyAdmin{fmt.Sprintf("user%d-%d", i, n), "not the password"}); status == http.StatusUnauthorized {
+		if status, _ := s.login(s.ctx, c, demo.ReadyAdmin{User: fmt.Sprintf("user%d-%d", i, n), Password: "not the password"}); status == http.StatusUnauthorized {
 			s.count[loginsHashed].Add(1)
 		}
 		s.count[logins].Add(1)

@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/daemon"
+	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -112,9 +113,17 @@ func commandLine(socket, in string, args ...string) (string, error) {
 	return out.String(), err
 }
 
+// Short names for what many tests use of the demo.
+const (
+	demoNodes = demo.NodeCount
+	demoUser  = demo.AdminUser
+	demoCA    = demo.ManualSlot
+	demoAuto  = demo.GeneratedSlot
+)
+
 // A running demo, as other programs see it.
 type testDemo struct {
-	readyFile
+	demo.Ready
 	dir string
 	cmd *exec.Cmd
 	end chan struct{}    // closed once cmd has ended
@@ -149,7 +158,7 @@ func startDemo(t testing.TB, dir string, base int, extra ...string) *testDemo {
 	deadline := time.After(2 * time.Minute)
 	for {
 		if b, err := os.ReadFile(ready); err == nil {
-			if err := json.Unmarshal(b, &d.readyFile); err != nil {
+			if err := json.Unmarshal(b, &d.Ready); err != nil {
 				t.Fatal(err)
 			}
 			return d

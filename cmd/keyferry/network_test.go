@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	toml "github.com/pelletier/go-toml/v2"
@@ -32,7 +33,7 @@ func newNetwork(t *testing.T) *network {
 	t.Helper()
 	needRoot(t)
 	n := &network{testDemo: &testDemo{dir: t.TempDir()}, name: fmt.Sprintf("keyferry%d-%d", os.Getpid(), networks.Add(1))}
-	n.Slots = []readySlot{{Label: "shared", PIN: hsmtest.Code}}
+	n.Slots = []demo.ReadySlot{{Label: "shared", PIN: hsmtest.Code}}
 	t.Cleanup(func() {
 		for i := range demoNodes + 1 {
 			exec.Command("ip", "netns", "del", n.space(i-1)).Run()
@@ -90,7 +91,7 @@ func (n *network) start(t *testing.T, i int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Nodes = append(n.Nodes, readyNode{Name: name, Socket: c.Socket, Module: soft.Path, Env: soft.Env})
+	n.Nodes = append(n.Nodes, demo.ReadyNode{Name: name, Socket: c.Socket, Module: soft.Path, Env: soft.Env})
 	n.modules[i], n.disks[i] = faulty, hsmtest.NewDisk(t, c.DataDir, 256)
 	t.Cleanup(func() {
 		n.daemons[i].stop()

@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node/apps"
 	toml "github.com/pelletier/go-toml/v2"
 )
@@ -104,7 +105,7 @@ func newWebServer(t *testing.T) *webServer {
 	}
 	w := &webServer{testDemo: &testDemo{dir: dir}, conf: filepath.Join(dir, "keyferry.toml"), prefix: filepath.Join(dir, "nginx"), listen: fmt.Sprintf("127.0.0.1:%d", base+2),
 		env: []string{"SOFTHSM2_CONF=" + soft.Env["SOFTHSM2_CONF"], "PKCS11_MODULE_PATH=" + soft.Path, "OPENSSL_CONF=" + filepath.Join(dir, "nginx", "openssl.cnf")}, roots: x509.NewCertPool()}
-	w.Nodes = []readyNode{{Name: "node1", Socket: c.Socket}}
+	w.Nodes = []demo.ReadyNode{{Name: "node1", Socket: c.Socket}}
 	for _, d := range []string{c.RestartDir, w.prefix} {
 		if err := os.MkdirAll(d, 0o700); err != nil {
 			t.Fatal(err)

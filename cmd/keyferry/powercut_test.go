@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/demo"
 )
 
 // powerCut ends all daemons with SIGKILL and starts them again. Then three people in three browsers, each at
@@ -143,7 +144,7 @@ func (b *tab) becomeCustodian(webconf string, p demoPerson) {
 // contribute logs in again and enters the custodian passphrase.
 func (b *tab) contribute(webconf string, p demoPerson) {
 	b.t.Helper()
-	b.login(webconf, readyAdmin{User: p.name, Password: p.own()})
+	b.login(webconf, demo.ReadyAdmin{User: p.name, Password: p.own()})
 	b.menu("Activation")
 	b.reloadUntil("of 2")
 	b.fill("passphrase", "passphrase of "+p.name)

@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -20,6 +19,8 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -29,7 +30,7 @@ type program []string
 
 // An upgrade is a cluster whose program is replaced node by node.
 type upgrade struct {
-	*demo
+	*demo.Cluster
 	t            *testing.T
 	older, newer program
 	makers       []*hsmtest.Foreign
@@ -105,24 +106,26 @@ func (u *upgrade) test(long bool) {
 
 func newUpgrade(t *testing.T, older program) *upgrade {
 	hsmtest.SoftHSMLibrary(t)
-	u := &upgrade{t: t, newer: program{os.Args[0], "serve", "--config"}, older: older,
-		demo: &demo{dir: t.TempDir(), base: hsmtest.Ports(t, 2*demoNodes), sync: cluster.Automatic, out: io.Discard}}
+	c, err := demo.NewCluster(demo.Options{Dir: t.TempDir(), PortBase: hsmtest.Ports(t, demo.PortCount), Sync: cluster.Automatic, Out: io.Discard})
+	if err != nil {
+		t.Fatal(err)
+	}
+	u := &upgrade{Cluster: c, t: t, newer: program{os.Args[0], "serve", "--config"}, older: older}
 	t.Cleanup(func() {
-		u.stop()
-		for _, n := range u.nodes {
-			showLog(t, n.name, filepath.Join(n.dir, "keyferry.log"))
+		u.Stop()
+		for _, n := range u.Nodes {
+			showLog(t, n.Name, filepath.Join(n.Dir, "keyferry.log"))
 		}
 	})
-	u.done(u.prepare())
-	for _, n := range u.nodes {
+	for _, n := range u.Nodes {
 		u.run(n, u.older)
 	}
-	for _, step := range []func(context.Context) error{u.members, u.slots, u.settled} {
+	for _, step := range []func(context.Context) error{u.JoinNodes, u.OpenSlots, u.AwaitSlots} {
 		u.done(step(t.Context()))
 	}
-	for _, n := range u.nodes {
-		module := n.conf.Modules[0]
-		u.makers = append(u.makers, hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, demoCA, u.secrets.PIN))
+	for _, n := range u.Nodes {
+		module := n.Config.Modules[0]
+		u.makers = append(u.makers, hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, demoCA, u.PIN()))
 	}
 	return u
 }
@@ -134,35 +137,35 @@ func (u *upgrade) done(err error) {
 	}
 }
 
-func (u *upgrade) run(n *demoNode, p program) {
+func (u *upgrade) run(n *demo.Node, p program) {
 	u.t.Helper()
-	u.done(n.run(u.t.Context(), exec.Command(p[0], append(p[1:len(p):len(p)], n.configPath())...)))
+	u.done(n.Start(u.t.Context(), exec.Command(p[0], append(p[1:len(p):len(p)], n.ConfigPath())...)))
 }
 
 // replace has a node run another program, and opens its slots.
 func (u *upgrade) replace(i int, p program) {
 	u.t.Helper()
-	n := u.nodes[i]
+	n := u.Nodes[i]
 	u.end(n)
 	u.run(n, p)
-	u.done(u.slots(u.t.Context()))
+	u.done(u.OpenSlots(u.t.Context()))
 }
 
-func (u *upgrade) end(n *demoNode) {
+func (u *upgrade) end(n *demo.Node) {
 	u.t.Helper()
-	n.daemon.Process.Signal(syscall.SIGTERM)
+	n.Terminate()
 	select {
-	case <-n.ended:
+	case <-n.Exited():
 	case <-time.After(time.Minute):
-		u.t.Fatalf("%s does not end", n.name)
+		u.t.Fatalf("%s does not end", n.Name)
 	}
 }
 
 func (u *upgrade) must(i int, in string, args ...string) string {
 	u.t.Helper()
-	out, err := commandLine(u.nodes[i].conf.Socket, in, args...)
+	out, err := commandLine(u.Nodes[i].Config.Socket, in, args...)
 	if err != nil {
-		u.t.Fatalf("keyferry %v on %s: %v", args, u.nodes[i].name, err)
+		u.t.Fatalf("keyferry %v on %s: %v", args, u.Nodes[i].Name, err)
 	}
 	return out
 }
@@ -172,23 +175,23 @@ func (u *upgrade) must(i int, in string, args ...string) string {
 func (u *upgrade) works(when string) {
 	u.t.Helper()
 	began := time.Now()
-	for i, n := range u.nodes {
+	for i, n := range u.Nodes {
 		u.apps++
 		u.must(i, "", "apps", "add", fmt.Sprintf("app-%d", u.apps), "--slot", demoCA)
 		key := fmt.Sprintf("key-%d", len(u.keys))
 		if err := u.makers[i].TryMake([]byte(key), key); err != nil {
-			u.t.Fatalf("%s, on %s: %v", when, n.name, err)
+			u.t.Fatalf("%s, on %s: %v", when, n.Name, err)
 		}
 		u.keys = append(u.keys, key)
 	}
-	for i, n := range u.nodes {
+	for i, n := range u.Nodes {
 		var missing string
-		err := n.await(u.t.Context(), "all is there "+when, func() (bool, error) {
+		err := n.Await(u.t.Context(), "all is there "+when, func() (bool, error) {
 			missing = u.missing(i)
 			return missing == "", nil
 		})
 		if err != nil {
-			u.t.Fatalf("%s, %s: %s: %v", when, n.name, missing, err)
+			u.t.Fatalf("%s, %s: %s: %v", when, n.Name, missing, err)
 		}
 	}
 	u.t.Logf("%s: all nodes have %d keys and %d applications, after %v", when, len(u.keys), u.apps, time.Since(began).Round(time.Millisecond))
@@ -197,8 +200,8 @@ func (u *upgrade) works(when string) {
 // stopped stops a node, and returns the state in its data directory.
 func (u *upgrade) stopped(i int) *cluster.State {
 	u.t.Helper()
-	u.end(u.nodes[i])
-	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(u.nodes[i].conf.DataDir, "cluster")})
+	u.end(u.Nodes[i])
+	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(u.Nodes[i].Config.DataDir, "cluster")})
 	u.done(err)
 	defer c.Close()
 	return c.State()
@@ -220,12 +223,12 @@ func (u *upgrade) missing(i int) string {
 	for out, question := range map[any][]string{&coverage: {"coverage"}, &apps: {"apps"}, &trails[0]: {"audit", "--limit", "1"}} {
 		u.done(json.Unmarshal([]byte(u.must(i, "", append(question, "-o", "json")...)), out))
 	}
-	u.done(json.Unmarshal([]byte(u.must((i+1)%len(u.nodes), "", "audit", "--limit", "1", "-o", "json")), &trails[1]))
+	u.done(json.Unmarshal([]byte(u.must((i+1)%len(u.Nodes), "", "audit", "--limit", "1", "-o", "json")), &trails[1]))
 	there, why := map[string]bool{}, map[string]string{}
 	for _, k := range coverage {
 		there[k.Key.Label], why[k.Key.Label] = true, fmt.Sprint(k.Nodes, k.Reasons)
-		for _, n := range u.nodes {
-			there[k.Key.Label] = there[k.Key.Label] && k.Nodes[n.name] == node.Present
+		for _, n := range u.Nodes {
+			there[k.Key.Label] = there[k.Key.Label] && k.Nodes[n.Name] == node.Present
 		}
 	}
 	for _, key := range u.keys {
@@ -245,13 +248,14 @@ func (u *upgrade) missing(i int) string {
 // behind lets a node miss so much that it gets a snapshot from the leader.
 func (u *upgrade) behind(i int) {
 	u.t.Helper()
-	u.end(u.nodes[i])
+	u.end(u.Nodes[i])
+	leader := api.NewSocketClient(u.Nodes[0].Config.Socket)
 	var clients sync.WaitGroup
 	for c := range 32 {
 		clients.Go(func() {
 			for range 160 { // together more than the leader keeps of its log
 				name := fmt.Sprintf("app-%d", 1+c%u.apps)
-				if err := u.nodes[0].api.Do(u.t.Context(), http.MethodPut, "/applications/"+name, cluster.App{Name: name, Slots: []string{demoCA}, Restart: cluster.Restart{Kind: cluster.RestartNone}}, nil); err != nil {
+				if err := leader.Do(u.t.Context(), http.MethodPut, "/applications/"+name, cluster.App{Name: name, Slots: []string{demoCA}, Restart: cluster.Restart{Kind: cluster.RestartNone}}, nil); err != nil {
 					u.t.Error(err)
 					return
 				}
@@ -259,23 +263,23 @@ func (u *upgrade) behind(i int) {
 		})
 	}
 	clients.Wait()
-	snapshots := func(n *demoNode) int {
-		made, _ := filepath.Glob(filepath.Join(n.conf.DataDir, "cluster", "snapshots", "*", "state.bin"))
+	snapshots := func(n *demo.Node) int {
+		made, _ := filepath.Glob(filepath.Join(n.Config.DataDir, "cluster", "snapshots", "*", "state.bin"))
 		return len(made)
 	}
 	// Raft looks every two to four minutes.
-	await.Until(u.t, 6*time.Minute, "the leader makes a snapshot", func() bool { return snapshots(u.nodes[0]) > 0 })
-	u.run(u.nodes[i], u.older)
-	u.done(u.slots(u.t.Context()))
-	if snapshots(u.nodes[i]) == 0 {
-		u.t.Errorf("%s came back without a snapshot", u.nodes[i].name)
+	await.Until(u.t, 6*time.Minute, "the leader makes a snapshot", func() bool { return snapshots(u.Nodes[0]) > 0 })
+	u.run(u.Nodes[i], u.older)
+	u.done(u.OpenSlots(u.t.Context()))
+	if snapshots(u.Nodes[i]) == 0 {
+		u.t.Errorf("%s came back without a snapshot", u.Nodes[i].Name)
 	}
 }
 
 // refused wants what the older program does not know to be refused, with the name of a node that runs it.
 func (u *upgrade) refused() {
 	u.t.Helper()
-	_, err := commandLine(u.nodes[0].conf.Socket, "", "keys", "accept", demoCA, u.keys[0], "--reason", "a test")
+	_, err := commandLine(u.Nodes[0].Config.Socket, "", "keys", "accept", demoCA, u.keys[0], "--reason", "a test")
 	if err == nil || !strings.Contains(err.Error(), `node "node2" runs an older program`) {
 		u.t.Errorf("what an older program does not know: %v", err)
 	}
@@ -284,34 +288,35 @@ func (u *upgrade) refused() {
 // lead restarts leaders until a node leads.
 func (u *upgrade) lead(i int) {
 	u.t.Helper()
+	c := api.NewSocketClient(u.Nodes[i].Config.Socket)
 	for range 20 {
 		var leader string
-		u.done(u.nodes[i].await(u.t.Context(), "somebody leads", func() (bool, error) {
-			s, err := get[status](u.t.Context(), u.nodes[i].api, "/status")
+		u.done(u.Nodes[i].Await(u.t.Context(), "somebody leads", func() (bool, error) {
+			s, err := get[status](u.t.Context(), c, "/status")
 			leader = s.Leader
 			return leader != "", err
 		}))
-		if leader == u.nodes[i].name {
+		if leader == u.Nodes[i].Name {
 			return
 		}
-		for j, n := range u.nodes {
-			if n.name == leader {
+		for j, n := range u.Nodes {
+			if n.Name == leader {
 				u.replace(j, u.older)
 			}
 		}
 	}
-	u.t.Fatalf("%s never leads", u.nodes[i].name)
+	u.t.Fatalf("%s never leads", u.Nodes[i].Name)
 }
 
 // noWayBack starts the older program where all nodes run the newer one.
 func (u *upgrade) noWayBack() {
 	u.t.Helper()
-	n := u.nodes[0]
+	n := u.Nodes[0]
 	u.end(n)
 	p := u.older
 	ctx, cancel := context.WithTimeout(u.t.Context(), time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, p[0], append(p[1:len(p):len(p)], n.configPath())...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, p[0], append(p[1:len(p):len(p)], n.ConfigPath())...).CombinedOutput()
 	if err == nil || ctx.Err() != nil {
 		u.t.Errorf("the older program runs on an upgraded cluster: %v\n%s", err, out)
 	}

@@ -47,25 +47,25 @@ func (u *upgrade) follows(when string, renames, renews int) {
 	u.t.Helper()
 	u.certified.label += "-next"
 	u.makers[renames].Relabel([]byte(certifiedID), u.certified.label)
-	u.agree(when + ", after a rename on " + u.nodes[renames].name)
+	u.agree(when + ", after a rename on " + u.Nodes[renames].Name)
 	old := u.renew(renews)
 	u.makers[renews].Remove(old)
-	u.agree(when + ", after a renewal on " + u.nodes[renews].name)
+	u.agree(when + ", after a renewal on " + u.Nodes[renews].Name)
 }
 
 // renewEverywhere is a renewal in protocol 2: the new certificate is copied, and the old one has to be deleted on each node.
 func (u *upgrade) renewEverywhere(i int) {
 	u.t.Helper()
 	old := u.renew(i)
-	for j, n := range u.nodes {
-		await.Until(u.t, time.Minute, n.name+" has the new certificate", func() bool {
+	for j, n := range u.Nodes {
+		await.Until(u.t, time.Minute, n.Name+" has the new certificate", func() bool {
 			return slices.Contains(u.objects(j), "current certificate "+u.certified.label)
 		})
 	}
 	for _, m := range u.makers {
 		m.Remove(old)
 	}
-	u.agree("in protocol 2, after a renewal on " + u.nodes[i].name)
+	u.agree("in protocol 2, after a renewal on " + u.Nodes[i].Name)
 }
 
 // renew stores a new certificate on a node, and returns the old one.
@@ -84,10 +84,10 @@ func (u *upgrade) agree(when string) {
 	u.t.Helper()
 	k := u.certified
 	want := []string{"current certificate " + k.label, "private key " + k.label, "public key " + k.label}
-	for i, n := range u.nodes {
+	for i, n := range u.Nodes {
 		var got []string
 		if !await.Within(time.Minute, func() bool { got = u.objects(i); return slices.Equal(got, want) }) {
-			u.t.Fatalf("%s: the token of %s has %q, want %q", when, n.name, got, want)
+			u.t.Fatalf("%s: the token of %s has %q, want %q", when, n.Name, got, want)
 		}
 	}
 	u.t.Logf("%s: all tokens have %q", when, want)
@@ -113,21 +113,21 @@ func (u *upgrade) objects(i int) (list []string) {
 // backsUp has the newer node1 store a backup, which the older node2 learns of and can open. Each restores a key from the other's backup.
 func (u *upgrade) backsUp() {
 	u.t.Helper()
-	n, place := u.nodes[0], u.t.TempDir()
-	n.conf.Backups = []config.Backup{{Name: "nas", Directory: place}}
-	text, err := toml.Marshal(n.conf)
+	n, place := u.Nodes[0], u.t.TempDir()
+	n.Config.Backups = []config.Backup{{Name: "nas", Directory: place}}
+	text, err := toml.Marshal(n.Config)
 	u.done(err)
-	u.done(os.WriteFile(n.configPath(), text, 0o600))
+	u.done(os.WriteFile(n.ConfigPath(), text, 0o600))
 	u.replace(0, u.newer)
 
 	in, typed := io.Pipe()
 	shown := &paper{typed: typed}
-	u.done(newApp(in, shown, io.Discard).run(u.t.Context(), []string{"--socket", n.conf.Socket, "backup", "code"}))
+	u.done(newApp(in, shown, io.Discard).run(u.t.Context(), []string{"--socket", n.Config.Socket, "backup", "code"}))
 	code, _, _ := strings.Cut(shown.all.String(), "\n")
 	await.Until(u.t, time.Minute, "node2 knows of the scheduled backup of node1", func() bool {
 		var v backups.View
 		u.done(json.Unmarshal([]byte(u.must(1, "", "backup", "-o", "json")), &v))
-		return len(v.Nodes) > 0 && v.Nodes[0].Node == n.name && !v.Nodes[0].Good.IsZero()
+		return len(v.Nodes) > 0 && v.Nodes[0].Node == n.Name && !v.Nodes[0].Good.IsZero()
 	})
 	for from, to := range []int{1, 0} {
 		file := filepath.Join(u.t.TempDir(), "backup.tar")
@@ -138,6 +138,6 @@ func (u *upgrade) backsUp() {
 			u.t.Fatalf("after the removal the token has %q", left)
 		}
 		u.must(to, code+"\n", "backup", "restore", file, "--slot", demoCA, "--key", label)
-		u.agree(fmt.Sprintf("after %s restored a backup of %s", u.nodes[to].name, u.nodes[from].name))
+		u.agree(fmt.Sprintf("after %s restored a backup of %s", u.Nodes[to].Name, u.Nodes[from].Name))
 	}
 }

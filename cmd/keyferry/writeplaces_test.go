@@ -195,10 +195,11 @@ var writing = map[string]string{
 	"cmd/keyferry writeWhole":    "as above",
 	"cmd/keyferry writeBundle":   "as above",
 
-	"cmd/keyferry loadSecrets": "the demo",
-	"cmd/keyferry prepareNode": "the demo",
-	"cmd/keyferry run":         "the demo",
-	"cmd/keyferry writeReady":  "the demo",
+	"internal/demo loadSecrets": "the demo",
+	"internal/demo prepareNode": "the demo",
+	"internal/demo Start":       "the demo",
+	"internal/demo run":         "the demo",
+	"internal/demo writeReady":  "the demo",
 
 	"internal/testreport run":  "make test",
 	"internal/packaging write": "make deb",

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"fmt"
+	"os/signal"
+	"syscall"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/demo"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) demoCommand() *cobra.Command {
+	opts := demo.Options{Out: a.out}
+	c := &cobra.Command{
+		Use:   "demo --dir DIR",
+		Short: "Run a demo cluster of three nodes with SoftHSM2 on this machine",
+		Long: `Run a demo cluster of three nodes with SoftHSM2 on this machine, until you interrupt it.
+Everything is stored in one directory; run the command again to continue with it. When the
+cluster is ready, the file named by --ready is written, with addresses and passwords as JSON.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if opts.PortBase < 1024 || opts.PortBase+demo.PortCount > 65535 {
+				return fmt.Errorf("--port-base must be between 1024 and %d, not %d", 65535-demo.PortCount, opts.PortBase)
+			}
+			if err := checkSync(opts.Sync); err != nil {
+				return err
+			}
+			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
+			defer stop()
+			return demo.Run(ctx, opts)
+		},
+	}
+	c.Flags().StringVar(&opts.Dir, "dir", "demo", "`directory` for all data")
+	c.Flags().IntVar(&opts.PortBase, "port-base", 8440, "first of six `ports`: three for WebConf, three for connections between nodes")
+	c.Flags().StringVar(&opts.ReadyFile, "ready", "", "`file` to write when the cluster is ready")
+	c.Flags().StringVar(&opts.Sync, "sync", cluster.Automatic, "how keys of new slots are synchronized: automatic, approval or manual")
+	c.Flags().BoolVar(&opts.Story, "story", false, "create a CA key and certificate on node1 with pkcs11-tool, as an example")
+	return c
+}

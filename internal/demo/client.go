@@ -1,0 +1,80 @@
+package demo
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// A client makes the demo's API calls to one daemon.
+type client struct{ api *api.Client }
+
+func newClient(socket string) client { return client{api.NewSocketClient(socket)} }
+
+type statusResponse struct {
+	Member bool `json:"member"`
+	Quorum bool `json:"quorum"`
+	Nodes  []struct {
+		Status  string `json:"status"`
+		Answers bool   `json:"answers"`
+	} `json:"nodes"`
+}
+
+func (c client) status(ctx context.Context) (statusResponse, error) {
+	var resp statusResponse
+	err := c.api.Do(ctx, http.MethodGet, "/status", nil, &resp)
+	return resp, err
+}
+
+func (c client) initCluster(ctx context.Context, name string) error {
+	return c.api.Do(ctx, http.MethodPost, "/cluster/init", map[string]string{"name": name}, nil)
+}
+
+func (c client) invite(ctx context.Context, name string) (node.Invitation, error) {
+	var resp node.Invitation
+	err := c.api.Do(ctx, http.MethodPost, "/cluster/invitations", map[string]any{"node": name, "hours": 1}, &resp)
+	return resp, err
+}
+
+func (c client) join(ctx context.Context, i node.Invitation) error {
+	return c.api.Do(ctx, http.MethodPost, "/cluster/join", map[string]string{"address": i.Address, "fingerprint": i.Fingerprint, "code": i.Code}, nil)
+}
+
+func (c client) firstCode(ctx context.Context) (string, error) {
+	var resp struct{ Code string }
+	err := c.api.Do(ctx, http.MethodPost, "/first-code", struct{}{}, &resp)
+	return resp.Code, err
+}
+
+type listSlotsResponse struct {
+	Here  []slots.View `json:"here"`
+	Slots []struct {
+		Label string                  `json:"label"`
+		Seats map[string]cluster.Seat `json:"seats"`
+	} `json:"slots"`
+}
+
+func (c client) listSlots(ctx context.Context) (listSlotsResponse, error) {
+	var resp listSlotsResponse
+	err := c.api.Do(ctx, http.MethodGet, "/slots", nil, &resp)
+	return resp, err
+}
+
+func (c client) createSlot(ctx context.Context, s slots.NewSlot) error {
+	return c.api.Do(ctx, http.MethodPost, "/slots", s, nil)
+}
+
+func (c client) activateSlot(ctx context.Context, label string, code []byte) error {
+	return c.api.Do(ctx, http.MethodPost, "/slots/"+label+"/activate", map[string][]byte{"code": code}, nil)
+}
+
+func (c client) coverage(ctx context.Context) ([]coverage.KeyCoverage, error) {
+	var resp []coverage.KeyCoverage
+	err := c.api.Do(ctx, http.MethodGet, "/coverage", nil, &resp)
+	return resp, err
+}

@@ -1,0 +1,150 @@
+package demo
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/config"
+	toml "github.com/pelletier/go-toml/v2"
+)
+
+// A Cluster is the daemons of a demo and their files.
+type Cluster struct {
+	Nodes []*Node
+
+	opts     Options
+	secrets  secrets
+	syncTime time.Duration // from the creation of the story's key until every node had it; 0 if it was not copied
+	closed   map[seat]bool // slots that the user has changed, so that the demo can no longer open them
+}
+
+// A seat is a slot on one node.
+type seat struct{ slot, node string }
+
+// secrets are kept in the demo's directory, so that it can be started again.
+type secrets struct {
+	Password string `json:"password"`
+	PIN      string `json:"pin"`
+}
+
+func findSoftHSM() (string, error) {
+	for _, p := range []string{"/usr/lib/softhsm/libsofthsm2.so", "/usr/lib64/pkcs11/libsofthsm2.so", "/usr/local/lib/softhsm/libsofthsm2.so"} {
+		if _, err := os.Stat(p); err == nil {
+			return p, nil
+		}
+	}
+	return "", errors.New("SoftHSM2 is not installed. On Debian: apt-get install softhsm2 (\"make demo\" does that)")
+}
+
+// NewCluster creates the directories, configurations and secrets of a demo, or reuses those in opts.Dir. It starts no daemon.
+func NewCluster(opts Options) (*Cluster, error) {
+	c := &Cluster{opts: opts}
+	if err := c.prepare(); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// PIN returns the code of the slot ManualSlot.
+func (c *Cluster) PIN() string { return c.secrets.PIN }
+
+func (c *Cluster) prepare() error {
+	module, err := findSoftHSM()
+	if err != nil {
+		return err
+	}
+	if c.opts.Dir, err = filepath.Abs(c.opts.Dir); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(c.opts.Dir, 0o700); err != nil {
+		return err
+	}
+	if err := c.removeReady(); err != nil {
+		return err
+	}
+	if err := c.loadSecrets(); err != nil {
+		return err
+	}
+	for i := range NodeCount {
+		n, err := c.prepareNode(i, module)
+		if err != nil {
+			return err
+		}
+		c.Nodes = append(c.Nodes, n)
+	}
+	return nil
+}
+
+func (c *Cluster) loadSecrets() error {
+	path := filepath.Join(c.opts.Dir, "demo.json")
+	b, err := os.ReadFile(path)
+	if err == nil {
+		return json.Unmarshal(b, &c.secrets)
+	}
+	c.secrets = secrets{Password: randomText(20), PIN: randomText(12)}
+	if b, err = json.Marshal(c.secrets); err != nil {
+		return err
+	}
+	return os.WriteFile(path, b, 0o600)
+}
+
+func randomText(n int) string { return strings.ToLower(rand.Text())[:n] }
+
+func (c *Cluster) prepareNode(i int, module string) (*Node, error) {
+	name := fmt.Sprintf("node%d", i+1)
+	n := &Node{Name: name, Dir: filepath.Join(c.opts.Dir, name)}
+	for _, sub := range []string{"tokens", "restart.d"} {
+		if err := os.MkdirAll(filepath.Join(n.Dir, sub), 0o700); err != nil {
+			return nil, err
+		}
+	}
+	soft := filepath.Join(n.Dir, "softhsm2.conf")
+	text := fmt.Sprintf("directories.tokendir = %s\nobjectstore.backend = file\nlog.level = ERROR\n", filepath.Join(n.Dir, "tokens"))
+	if err := os.WriteFile(soft, []byte(text), 0o600); err != nil {
+		return nil, err
+	}
+	cfg := config.File{Name: name, DataDir: filepath.Join(n.Dir, "data"), Socket: filepath.Join(n.Dir, "keyferry.sock"), RestartDir: filepath.Join(n.Dir, "restart.d"), CodesDir: codesDir(n.Dir),
+		Modules: []config.Module{{Name: "softhsm", Path: module, Env: map[string]string{"SOFTHSM2_CONF": soft}}}}
+	cfg.WebConf.Listen = fmt.Sprintf("127.0.0.1:%d", c.opts.PortBase+i)
+	cfg.WebConf.URL = "https://" + cfg.WebConf.Listen
+	cfg.Peer.Listen = fmt.Sprintf("127.0.0.1:%d", c.opts.PortBase+NodeCount+i)
+	cfg.Peer.Address = cfg.Peer.Listen
+	b, err := toml.Marshal(cfg)
+	if err != nil {
+		return nil, err
+	}
+	n.Config, n.api = cfg, newClient(cfg.Socket)
+	return n, os.WriteFile(n.ConfigPath(), b, 0o600)
+}
+
+// codesDir returns a directory in memory for the codes that a node's applications get. Its name is derived from
+// the node's directory, so that demos do not share it.
+func codesDir(dir string) string {
+	sum := sha256.Sum256([]byte(dir))
+	return fmt.Sprintf("/dev/shm/keyferry-demo-%x", sum[:6])
+}
+
+// Stop stops the daemons, all at once: no leader is left to hand over to.
+func (c *Cluster) Stop() {
+	for _, n := range c.Nodes {
+		n.Terminate()
+	}
+	for _, n := range c.Nodes {
+		if n.ended == nil {
+			continue
+		}
+		select {
+		case <-n.ended:
+		case <-time.After(20 * time.Second):
+			n.daemon.Process.Kill()
+			<-n.ended
+		}
+	}
+}

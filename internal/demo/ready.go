@@ -1,0 +1,68 @@
+package demo
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+)
+
+// Ready is the content of the ready file, on which other programs rely.
+type Ready struct {
+	Nodes  []ReadyNode `json:"nodes"`
+	CAFile string      `json:"ca_file"`
+	Admin  ReadyAdmin  `json:"admin"`
+	Slots  []ReadySlot `json:"slots"`
+}
+
+// A ReadyNode describes a running node.
+type ReadyNode struct {
+	Name    string            `json:"name"`
+	WebConf string            `json:"webconf"`
+	Socket  string            `json:"socket"`
+	Module  string            `json:"module"`
+	Env     map[string]string `json:"env"`
+	PID     int               `json:"pid"`
+}
+
+// ReadyAdmin is the account of the administrator.
+type ReadyAdmin struct {
+	User     string `json:"user"`
+	Password string `json:"password"`
+}
+
+// A ReadySlot describes a slot that all nodes have.
+type ReadySlot struct {
+	Label string `json:"label"`
+	Mode  string `json:"mode"`
+	PIN   string `json:"pin,omitempty"`
+}
+
+// writeReady writes the ready file atomically. It holds the secrets of the demo.
+func (c *Cluster) writeReady() error {
+	if c.opts.ReadyFile == "" {
+		return nil
+	}
+	r := Ready{CAFile: c.caFile(), Admin: ReadyAdmin{AdminUser, c.secrets.Password},
+		Slots: []ReadySlot{{ManualSlot, "manual", c.secrets.PIN}, {Label: GeneratedSlot, Mode: "generated"}}}
+	for _, n := range c.Nodes {
+		m := n.Config.Modules[0]
+		r.Nodes = append(r.Nodes, ReadyNode{n.Name, n.Config.WebConf.URL, n.Config.Socket, m.Path, m.Env, n.daemon.Process.Pid})
+	}
+	b, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return err
+	}
+	tmp := c.opts.ReadyFile + ".new"
+	if err := os.WriteFile(tmp, append(b, '\n'), 0o600); err != nil {
+		return err
+	}
+	return os.Rename(tmp, c.opts.ReadyFile)
+}
+
+// removeReady removes the ready file, so that nobody takes an old one for this run's.
+func (c *Cluster) removeReady() error {
+	if err := os.Remove(c.opts.ReadyFile); c.opts.ReadyFile != "" && err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,172 @@
+package demo
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// JoinNodes creates the cluster on the first node, lets the others join, and waits until all are connected.
+func (c *Cluster) JoinNodes(ctx context.Context) error {
+	first := c.Nodes[0]
+	for _, n := range c.Nodes {
+		s, err := n.api.status(ctx)
+		switch {
+		case err != nil:
+			return err
+		case s.Member:
+		case n == first:
+			if err := n.api.initCluster(ctx, "demo"); err != nil {
+				return err
+			}
+		default:
+			invitation, err := first.api.invite(ctx, n.Name)
+			if err != nil {
+				return err
+			}
+			if err := n.api.join(ctx, invitation); err != nil {
+				return err
+			}
+		}
+	}
+	for _, n := range c.Nodes {
+		err := n.Await(ctx, "all nodes are connected", func() (bool, error) {
+			s, err := n.api.status(ctx)
+			ready := err == nil && s.Quorum && len(s.Nodes) == len(c.Nodes)
+			for _, o := range s.Nodes {
+				ready = ready && o.Answers && o.Status == string(cluster.Connected)
+			}
+			return ready, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// OpenSlots creates the two slots on every node, and activates the manual one. A slot that the user has changed
+// so that it cannot be activated is reported and stays closed.
+func (c *Cluster) OpenSlots(ctx context.Context) error {
+	c.closed = map[seat]bool{}
+	for _, n := range c.Nodes {
+		list, err := n.api.listSlots(ctx)
+		if err != nil {
+			return err
+		}
+		here := map[string]slots.View{}
+		for _, v := range list.Here {
+			here[v.Label] = v
+		}
+		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: cluster.Manual, Code: []byte(c.secrets.PIN), Sync: c.opts.Sync}, {Label: GeneratedSlot, Mode: cluster.Generated, Sync: c.opts.Sync}} {
+			v, ok := here[s.Label]
+			switch {
+			case !ok:
+				err = n.api.createSlot(ctx, s)
+			case v.State == cluster.Active:
+			case v.Mode == cluster.Manual && s.Label == ManualSlot:
+				err = n.api.activateSlot(ctx, s.Label, []byte(c.secrets.PIN))
+			case v.Mode != cluster.Generated:
+				err = errors.New("its code was changed")
+			}
+			if ok && err != nil {
+				fmt.Fprintf(c.opts.Out, "%s: slot %s stays closed: %v\n", n.Name, s.Label, err)
+				c.closed[seat{s.Label, n.Name}] = true
+			} else if err != nil {
+				return fmt.Errorf("%s: slot %s: %w", n.Name, s.Label, err)
+			}
+		}
+	}
+	return nil
+}
+
+// AwaitSlots waits until every node knows that the demo's slots are active everywhere and can receive packages,
+// and has reported which keys it holds.
+func (c *Cluster) AwaitSlots(ctx context.Context) error {
+	for _, n := range c.Nodes {
+		if err := n.Await(ctx, "the slots are active everywhere", func() (bool, error) { return c.slotsReady(ctx, n), nil }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// slotsReady reports whether n sees the slots as AwaitSlots requires.
+func (c *Cluster) slotsReady(ctx context.Context, n *Node) bool {
+	list, err := n.api.listSlots(ctx)
+	if err != nil {
+		return false
+	}
+	ready := map[seat]bool{}
+	for _, s := range list.Slots {
+		for name, st := range s.Seats {
+			ready[seat{s.Label, name}] = st.State == cluster.Active && st.Receiver != ""
+		}
+	}
+	for _, v := range list.Here {
+		here := seat{v.Label, n.Name}
+		ready[here] = ready[here] && !v.Listed.IsZero()
+	}
+	for _, label := range []string{ManualSlot, GeneratedSlot} {
+		for _, o := range c.Nodes {
+			if at := (seat{label, o.Name}); !ready[at] && !c.closed[at] {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// createAdmin creates the first administrator through the setup page, as a person does.
+func (c *Cluster) createAdmin(ctx context.Context) error {
+	first := c.Nodes[0]
+	code, err := first.api.firstCode(ctx)
+	if api.CodeOf(err) == api.Refused {
+		return nil // there is one already
+	}
+	if err != nil {
+		return err
+	}
+	browser, err := c.browser()
+	if err != nil {
+		return err
+	}
+	form := url.Values{"code": {code}, "name": {AdminUser}, "password": {c.secrets.Password}, "again": {c.secrets.Password}}
+	resp, err := browser.PostForm(first.Config.WebConf.URL+"/setup", form)
+	if err != nil {
+		return fmt.Errorf("creating the administrator: %w", err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusSeeOther {
+		return fmt.Errorf("creating the administrator: WebConf answers %s", resp.Status)
+	}
+	return nil
+}
+
+func (c *Cluster) caFile() string { return filepath.Join(c.Nodes[0].Config.DataDir, "owner.pem") }
+
+// browser is a client that trusts the cluster's owner certificate only.
+func (c *Cluster) browser() (*http.Client, error) {
+	pem, err := os.ReadFile(c.caFile())
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(pem)
+	return &http.Client{
+		Timeout:       30 * time.Second,
+		Transport:     &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}, nil
+}
