@@ -121,7 +121,7 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 				if err != nil {
 					return err
 				}
-				if begun.Job, err = get[acts.Job](c.Context(), cl, "/jobs/"+segment(open.Drill)); err != nil {
+				if begun.Job, err = api.GetJob.Call(c.Context(), cl, api.GetJobRequest{ID: open.Drill}); err != nil {
 					return err
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -35,7 +36,7 @@ func (a *app) activate(ctx context.Context, q activation) error {
 	c := a.client()
 	job, err := post[acts.Job](ctx, c, "/activate", q)
 	for err == nil && job.State == acts.JobRunning {
-		job, err = get[acts.Job](ctx, c, "/jobs/"+segment(job.ID)+"?wait=30")
+		job, err = api.GetJob.Call(ctx, c, api.GetJobRequest{ID: job.ID, Wait: 30})
 	}
 	if err != nil {
 		return err

@@ -74,7 +74,7 @@ func readRestartFacts(ctx context.Context, c *api.Client) (f restartFacts, err e
 		return f, fmt.Errorf("the daemon has no forecast for %s", f.status.Node)
 	}
 	f.forecast = forecasts[0]
-	f.jobs, err = get[[]acts.Job](ctx, c, "/jobs")
+	f.jobs, err = api.ListJobs.Call(ctx, c, api.Page{})
 	return f, err
 }
 

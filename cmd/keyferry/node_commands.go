@@ -12,7 +12,6 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/spf13/cobra"
@@ -422,18 +421,4 @@ list shows both names. To declare a node stolen, run "keyferry cluster remove NO
 	c.Flags().StringVar(&settle, "settle", "", "`record` of the stolen node whose keys you have dealt with")
 	c.Flags().StringVar(&key, "key", "", "`name` of a single key")
 	return c
-}
-
-func (a *app) jobsCommand() *cobra.Command {
-	return a.dataFlag(&cobra.Command{
-		Use:   "jobs",
-		Short: "List running and finished jobs: packages created and imported, slots opened",
-		Args:  cobra.NoArgs,
-		RunE: list(a, at("/jobs"), func(jobs []acts.Job, row func(...any)) {
-			row("JOB", "KIND", "OBJECT", "STATE", "KEYS", "STARTED", "")
-			for _, j := range jobs {
-				row(j.ID, j.Work(), j.Object, j.State, fmt.Sprintf("%d/%d", j.Done, j.Total), ago(j.Began), j.Error)
-			}
-		}),
-	})
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -98,29 +97,6 @@ func (a *app) syncExport() *cobra.Command {
 	return c
 }
 
-// wait follows a job to its end. Progress goes to standard error.
-func (a *app) wait(ctx context.Context, c *api.Client, job acts.Job) (acts.Job, error) {
-	told := 0
-	for {
-		for _, l := range job.Log[min(told, len(job.Log)):] {
-			fmt.Fprintln(a.err, printable(l.Text))
-		}
-		told = len(job.Log)
-		if job.State != acts.JobRunning {
-			break
-		}
-		next, err := get[acts.Job](ctx, c, "/jobs/"+job.ID+"?wait=5")
-		if err != nil {
-			return job, err
-		}
-		job = next
-	}
-	if job.State == acts.JobFailed {
-		return job, errors.New(job.Error)
-	}
-	return job, nil
-}
-
 // download writes a package to a file, whole or not at all.
 func download(ctx context.Context, c *api.Client, path, file string) error {
 	return writeWhole(file, func(w io.Writer) error {
@@ -129,28 +105,6 @@ func download(ctx context.Context, c *api.Client, path, file string) error {
 			return err
 		})
 	}, nil)
-}
-
-// writeWhole writes a file and checks it, if there is a check, before it has its name.
-func writeWhole(file string, write func(io.Writer) error, check func(io.Reader) error) error {
-	tmp, err := os.CreateTemp(filepath.Dir(file), ".keyferry-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name())
-	err = write(tmp)
-	if err == nil && check != nil {
-		if _, err = tmp.Seek(0, io.SeekStart); err == nil {
-			err = check(tmp)
-		}
-	}
-	if cerr := tmp.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), file)
 }
 
 func (a *app) syncInspect() *cobra.Command {
