@@ -174,7 +174,7 @@ func apiSlotsTest(t *testing.T, one, two *socket) {
 	var rotation map[string]any
 	one.ask(post, slot+"/rotation", map[string]int{"days": 90}, http.StatusOK, &rotation)
 	one.ask(post, slot+"/mode", map[string]any{"mode": cluster.Manual, "new": []byte(testCode)}, http.StatusOK, &v)
-	var all slotsAnswer
+	var all api.ListSlotsResponse
 	one.ask(get, "/slots", nil, http.StatusOK, &all)
 	if len(all.Here) != 1 || len(all.Slots) != 1 || len(all.Slots[0].Seats) != 2 || all.Slots[0].Seats["node2"].Mode != cluster.Manual {
 		t.Errorf("slots: %+v", all)

@@ -2,11 +2,8 @@ package webconf
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
@@ -19,23 +16,6 @@ func apiHSM(c *call) ([]modules.View, error) {
 // apiHSMs is the HSMs of all nodes. With the query "refresh" these ask their modules first.
 func apiHSMs(c *call) (hsms.Overview, error) {
 	return c.m.HSMs.List(c.Request().Context(), c.QueryParams().Has("refresh")), nil
-}
-
-type slotsAnswer struct {
-	Node  string         `json:"node"` // this one
-	Here  []slots.View   `json:"here"`
-	Slots []cluster.Slot `json:"slots"` // of the whole cluster, by label
-
-	Removed []slots.Removed `json:"removed"` // slots and tokens whose guards are remembered
-}
-
-func apiSlots(c *call) (slotsAnswer, error) {
-	slots := c.m.State().Slots
-	a := slotsAnswer{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []cluster.Slot{}, Removed: c.m.Slots.Removed("")}
-	for _, label := range slices.Sorted(maps.Keys(slots)) {
-		a.Slots = append(a.Slots, slots[label])
-	}
-	return a, nil
 }
 
 type createdSlot struct {

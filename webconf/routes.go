@@ -331,7 +331,6 @@ func apiSlotRoutes() []route {
 		{post, v1 + "/hsm/modules", cluster.MayManageSlots, answerTo(apiRegisterModule), small},
 		{put, v1 + "/hsm/modules/:module", cluster.MayManageSlots, answerTo(apiChangeModule), small},
 		{remove, v1 + "/hsm/modules/:module", cluster.MayManageSlots, answer(apiRemoveModule), none},
-		{get, v1 + "/slots", cluster.MayView, answer(apiSlots), none},
 		{get, v1 + "/new-slot", cluster.MayManageSlots, answer(apiReturn), none},
 		{post, v1 + "/slots", cluster.MayManageSlots, answerTo(apiNewSlot), small},
 		{post, v1 + "/slots/:label/activate", cluster.MayActivate, answerTo(apiActivate), small},

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
@@ -30,13 +31,13 @@ generated"; the node then replaces it.`)
 
 // isRefused tells whether the token of a slot of this node refuses the stored code.
 func (a *app) isRefused(ctx context.Context, label string) (bool, error) {
-	list, err := get[slotList](ctx, a.client(), "/slots")
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 	return slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == label && v.CodeRefused }), err
 }
 
 // isKept reports whether this node stores the code that people have.
 func (a *app) isKept(ctx context.Context, label string) (bool, error) {
-	list, err := get[slotList](ctx, a.client(), "/slots")
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 	return slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == label && v.Kept }), err
 }
 
@@ -58,7 +59,7 @@ func (a *app) forGenerated(verb, short, long string) *cobra.Command {
 			if !all {
 				return a.showSlot(one(args[0]))
 			}
-			list, err := get[slotList](c.Context(), a.client(), "/slots")
+			list, err := api.ListSlots.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
 				return err
 			}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -201,7 +202,7 @@ func (d *testDemo) activate(t testing.TB, i int) {
 
 func (d *testDemo) slot(t testing.TB, i int) slots.View {
 	t.Helper()
-	var list slotList
+	var list api.ListSlotsResponse
 	if err := json.Unmarshal([]byte(d.must(t, i, "", "slots", "-o", "json")), &list); err != nil {
 		t.Fatal(err)
 	}

@@ -285,6 +285,6 @@ func (a *app) custodianNeeds() *cobra.Command {
 
 // isShared tells whether custodians hold the code of this node's token in a slot.
 func (a *app) isShared(ctx context.Context, label string) (bool, error) {
-	list, err := get[slotList](ctx, a.client(), "/slots")
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 	return slices.ContainsFunc(list.Here, func(s slots.View) bool { return s.Label == label && s.Mode == cluster.Shared }), err
 }

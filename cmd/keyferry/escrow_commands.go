@@ -165,7 +165,7 @@ says how many. Run the command once to ask for the approval, and again when it i
 
 // slotsByObject returns the slots of the cluster, by the names that jobs have for them.
 func slotsByObject(ctx context.Context, cl *api.Client) (map[string]cluster.Slot, error) {
-	list, err := get[struct{ Slots []cluster.Slot }](ctx, cl, "/slots")
+	list, err := api.ListSlots.Call(ctx, cl, api.None{})
 	slots := map[string]cluster.Slot{}
 	for _, s := range list.Slots {
 		slots["slot/"+s.Label] = s

@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -108,7 +109,7 @@ func (n *loneNode) must(in string, args ...string) string {
 // slot is how the node sees a slot; it has no label where there is none.
 func (n *loneNode) slot(label string) slots.View {
 	n.t.Helper()
-	var list slotList
+	var list api.ListSlotsResponse
 	if err := json.Unmarshal([]byte(n.must("", "slots", "-o", "json")), &list); err != nil {
 		n.t.Fatal(err)
 	}

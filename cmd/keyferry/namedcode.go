@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/modules"
 	"golang.org/x/term"
 )
@@ -13,7 +14,7 @@ import (
 // presentCode asks for the code that the token of a slot has.
 func (a *app) presentCode(ctx context.Context, prompt, label string) ([]byte, error) {
 	return a.namedCode(prompt, func() (string, error) {
-		list, err := get[slotList](ctx, a.client(), "/slots")
+		list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 		for _, v := range list.Here {
 			if v.Label == label {
 				return v.Named, nil

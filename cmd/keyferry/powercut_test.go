@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/demo"
 )
 
@@ -164,7 +165,7 @@ func (d *testDemo) conf(i int) string { return filepath.Join(d.dir, d.Nodes[i].N
 // states are the states of each slot on the nodes in order, as node1 sees them.
 func (d *testDemo) states(t *testing.T) map[string]string {
 	t.Helper()
-	var list slotList
+	var list api.ListSlotsResponse
 	out, err := d.keyferry(0, "", "slots", "-o", "json")
 	if err != nil || json.Unmarshal([]byte(out), &list) != nil {
 		return nil

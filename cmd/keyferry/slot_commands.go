@@ -8,28 +8,17 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
-
-// slotList is what the daemon knows of slots.
-type slotList struct {
-	Node  string       `json:"node,omitempty"`
-	Here  []slots.View `json:"here"`
-	Slots []struct {
-		Label  string                  `json:"label"`
-		Seats  map[string]cluster.Seat `json:"seats"`
-		Vacant []cluster.Vacancy       `json:"vacant,omitempty"`
-	} `json:"slots"`
-	Removed []slots.Removed `json:"removed,omitempty"`
-}
 
 func (a *app) slotsCommand() *cobra.Command {
 	c := a.dataFlag(&cobra.Command{
 		Use:   "slots",
 		Short: "List slots; create, activate, change and remove them",
 		Args:  cobra.NoArgs,
-		RunE: list(a, at("/slots"), func(list slotList, row func(...any)) {
+		RunE: call(a, api.ListSlots, nil, func(list api.ListSlotsResponse, row func(...any)) {
 			row("SLOT", "NODE", "MODE", "STATE", "SINCE", "")
 			for _, s := range list.Slots {
 				for _, name := range slices.Sorted(maps.Keys(s.Seats)) {
@@ -39,7 +28,7 @@ func (a *app) slotsCommand() *cobra.Command {
 					}
 					row(s.Label, name, slots.ModeOf(seat.Mode, seat.CodeFacts), seat.State, ago(seat.Since), seat.Reason)
 				}
-				if v, vacant := (cluster.Slot{Vacant: s.Vacant}).Vacancy(list.Node); vacant && len(s.Seats) == 0 {
+				if v, vacant := s.Vacancy(list.Node); vacant && len(s.Seats) == 0 {
 					row(s.Label, "-", v.Mode, "no token", "-", "create it again after the restore")
 				}
 			}
@@ -122,7 +111,7 @@ those that use the slot. The current code is tried once.`,
 
 // warnSharers says before a code is changed which other nodes have to be given the new one.
 func (a *app) warnSharers(ctx context.Context, label string) error {
-	list, err := get[slotList](ctx, a.client(), "/slots")
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 	for _, v := range list.Here {
 		if v.Label == label && len(v.Same.Items()) > 0 {
 			fmt.Fprintf(a.err, "%s. The change closes the slot there, too. Open it again with the new code: \"keyferry slots activate %s --node %s\"\n", sameTokenOn(v.Same.Items()), label, strings.Join(v.Same.Items(), ","))

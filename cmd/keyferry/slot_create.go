@@ -98,14 +98,14 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	chosen := cmp.Or(n.Mode, back.Mode)
 	var lost cluster.Vacancy
 	if n.Mode = chosen; chosen == "" {
-		list, err := get[slotList](ctx, a.client(), "/slots")
+		list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 		if err != nil {
 			return err
 		}
 		var slot cluster.Slot
 		for _, s := range list.Slots {
 			if s.Label == n.Label {
-				slot = cluster.Slot{Seats: s.Seats, Vacant: s.Vacant}
+				slot = s
 			}
 		}
 		lost, _ = slot.Vacancy(list.Node)

@@ -64,7 +64,7 @@ func readLevel(s string) (int, error) {
 }
 
 func (a *app) showLevels(ctx context.Context, label string) error {
-	list, err := get[slotList](ctx, a.client(), "/slots")
+	list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
 	if err != nil {
 		return err
 	}

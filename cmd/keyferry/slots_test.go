@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -18,7 +19,7 @@ func slotsByCommand(t *testing.T, d *testDemo) {
 	other.run(t, "softhsm2-util", "--init-token", "--free", "--label", "legacy", "--so-pin", "87654321", "--pin", code)
 	mode := func(i int) (mode, serial string) {
 		t.Helper()
-		var list slotList
+		var list api.ListSlotsResponse
 		if err := json.Unmarshal([]byte(d.must(t, i, "", "slots", "-o", "json")), &list); err != nil {
 			t.Fatal(err)
 		}
