@@ -28,7 +28,7 @@ func TestAPIBeforeMembership(t *testing.T) {
 	t.Parallel()
 	a, n := newAppliance(t, "node1")
 	s := newSocket(t, a.web)
-	var st statusAnswer
+	var st api.Status
 	s.ask(get, "/status", nil, http.StatusOK, &st)
 	if st.Node != "node1" || st.Member || st.Version != "1.0-test" || st.Nodes == nil || st.Problems == nil {
 		t.Errorf("status: %+v", st)
@@ -102,7 +102,7 @@ func TestAPI(t *testing.T) {
 	first.administrator(t)
 	one.refused(one.send(post, "/first-code", "application/json", strings.NewReader("{}")), http.StatusConflict, "refused")
 	eventually(t, "the status of both nodes is good", func() bool {
-		var st statusAnswer
+		var st api.Status
 		one.ask(get, "/status", nil, http.StatusOK, &st)
 		return st.Member && st.Quorum && len(st.Nodes) == 2 && st.Nodes[1].Answers && st.Nodes[1].Status == "connected" && len(st.Problems) == 1 && st.Problems[0].Severity == situation.Info && st.Cluster.Name == "ca-prod"
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
@@ -122,15 +123,15 @@ func apiPreviewRestore(c *call, q recoveryCode) (restore.ClusterView, error) {
 func apiRestoreCluster(c *call, q struct {
 	recoveryCode
 	People []restore.Credentials `json:"people"`
-}) (clusterName, error) {
+}) (api.ClusterName, error) {
 	c.patience(uploadTime)
 	if err := c.srv.node.Restore(c.Request().Context(), c.actor, []byte(q.Code), q.People); err != nil {
-		return clusterName{}, httperr.Expose(err)
+		return api.ClusterName{}, httperr.Expose(err)
 	}
 	m, err := c.srv.node.Member()
 	if err != nil {
-		return clusterName{}, err
+		return api.ClusterName{}, err
 	}
 	s := m.State()
-	return clusterName{s.Cluster.ID, s.Cluster.Name}, nil
+	return api.ClusterName{ID: s.Cluster.ID, Name: s.Cluster.Name}, nil
 }

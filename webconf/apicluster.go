@@ -3,101 +3,14 @@ package webconf
 import (
 	"crypto/x509"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/httperr"
-	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/nodekey"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
-
-// A statusAnswer is what the API says of a node. Before the node is a member there are only its first
-// fields.
-type statusAnswer struct {
-	Node        string              `json:"node"`
-	Version     string              `json:"version"`
-	Uptime      float64             `json:"uptime_seconds"`
-	Member      bool                `json:"member"`
-	Cluster     clusterName         `json:"cluster,omitzero"`
-	WebConf     string              `json:"webconf,omitempty"`
-	Fingerprint string              `json:"fingerprint,omitempty"` // of the node's own certificate
-	Reloaded    node.Reloaded       `json:"last_reload,omitzero"`
-	Console     webcert.Status      `json:"console_certificate,omitzero"`
-	Removed     time.Time           `json:"removed,omitzero"` // since when the node knows that it was removed from the cluster
-	Left        *node.LeftBehind    `json:"left,omitempty"`   // how it was left behind, where that is why
-	Quorum      bool                `json:"quorum"`
-	Leader      string              `json:"leader,omitempty"`
-	Role        string              `json:"role,omitempty"`
-	Nodes       []nodeAnswer        `json:"nodes"`
-	Slots       slotCount           `json:"slots"`
-	Keys        coverage.Summary    `json:"keys"`
-	Sealing     nodekey.Sealing     `json:"sealing"` // what protects the stored codes, and why the node is sealed if it is
-	Problems    []situation.Problem `json:"problems"`
-}
-
-type clusterName struct {
-	ID   string `json:"id"`
-	Name string `json:"name"`
-}
-
-type nodeAnswer struct {
-	Name    string `json:"name"`
-	Status  string `json:"status"`
-	Answers bool   `json:"answers"`
-	WebConf string `json:"webconf"`
-	Version string `json:"version"`
-	Older   bool   `json:"older,omitempty"` // than the programs of other nodes: it is to be upgraded
-	Voter   bool   `json:"voter"`
-
-	Uptime float64 `json:"uptime_seconds,omitempty"` // missing if the node is offline or runs an older version
-
-	Clock *clockAnswer `json:"clock,omitempty"` // missing until the node has answered
-}
-
-// A clockAnswer is how far the clock of a node is ahead of that of the node that says so, in seconds.
-type clockAnswer struct {
-	Ahead  float64 `json:"ahead"`
-	Within float64 `json:"within"` // the true difference is no further away than that
-	Past   bool    `json:"past_limit"`
-}
-
-type slotCount struct {
-	Active int `json:"active"`
-	Total  int `json:"total"`
-}
-
-func apiStatus(c *call) (statusAnswer, error) {
-	n := c.srv.node
-	a := statusAnswer{Node: n.Name(), Version: n.Version(), Uptime: n.Uptime().Round(time.Millisecond).Seconds(), Nodes: []nodeAnswer{}, Problems: []situation.Problem{}, Keys: coverage.Summary{Alone: []string{}}, Sealing: n.Sealing()}
-	a.Console, a.Reloaded = c.srv.certificate.Status(), n.LastReload()
-	if c.m == nil {
-		return a, nil
-	}
-	v := c.look()
-	a.Member, a.Cluster, a.WebConf = true, clusterName{v.State.Cluster.ID, v.State.Cluster.Name}, n.WebURL()
-	a.Fingerprint, _ = c.m.Fingerprint() // empty until there is a certificate
-	a.Removed, a.Left = v.Removed, v.Left
-	a.Quorum, a.Leader, a.Role = v.Status.Quorum, v.Status.Leader, v.Status.Role
-	a.Slots, a.Keys, a.Problems = slotCount{v.Active(), len(v.Slots)}, v.Summary, whole(v.Problems())
-	for _, name := range v.Names() {
-		o := v.State.Nodes[name]
-		n := nodeAnswer{Name: name, Status: string(o.Status), Answers: v.Seen[name].Answers, WebConf: o.WebURL, Version: o.Version, Older: slices.Contains(v.State.Older(), name), Voter: slices.Contains(v.Status.Voters, name)}
-		if uptime, ok := v.Seen[name].Uptime(); ok {
-			n.Uptime = uptime.Round(time.Millisecond).Seconds()
-		}
-		if c := v.Seen[name].Clock; c.Known {
-			n.Clock = &clockAnswer{c.Ahead.Seconds(), c.Within.Seconds(), c.Past(v.ClockLimit)}
-		}
-		a.Nodes = append(a.Nodes, n)
-	}
-	return a, nil
-}
 
 // apiAgreement compares what the nodes have in common.
 func apiAgreement(c *call) (node.Agreement, error) {

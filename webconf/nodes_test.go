@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -101,7 +102,7 @@ func TestRemoveNode(t *testing.T) {
 	}
 	s = newSocket(t, gone.web)
 	s.refused(s.send(get, "/slots", "", nil), http.StatusConflict, "refused")
-	var st statusAnswer
+	var st api.Status
 	if s.ask(get, "/status", nil, http.StatusOK, &st); st.Removed.IsZero() || len(st.Problems) != 1 {
 		t.Errorf("status: %+v", st)
 	}

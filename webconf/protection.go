@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -82,21 +81,4 @@ func protect(c *call) error {
 		return c.again(f, field, err, showProtection)
 	}
 	return c.done("/protection", fmt.Sprintf("The stored codes of %s are now sealed by %s.", c.m.Name(), c.m.Node().Sealing().Where))
-}
-
-func apiProtect(c *call, q struct {
-	By         string `json:"by"`
-	Passphrase []byte `json:"passphrase,omitempty"`
-}) (nodekey.Sealing, error) {
-	err := c.m.Protect(c.Request().Context(), c.actor, q.By, q.Passphrase)
-	return c.srv.node.Sealing(), err
-}
-
-// apiUnseal takes the passphrase of the node key. There is no state to ask who may: whoever may use the
-// socket may try, and the passphrase decides.
-func apiUnseal(c *call, q struct {
-	Passphrase []byte `json:"passphrase"`
-}) (nodekey.Sealing, error) {
-	err := c.srv.node.UnsealBy(c.Request().Context(), q.Passphrase, c.actor)
-	return c.srv.node.Sealing(), httperr.Expose(err)
 }

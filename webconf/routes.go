@@ -282,9 +282,6 @@ func apiRoutes() []route {
 // apiClusterRoutes is the nodes, their identities and trust.
 func apiClusterRoutes() []route {
 	return []route{
-		{get, v1 + "/status", public, answer(apiStatus), none},
-		{get, v1 + "/log", public, answer(apiLog), none},
-		{post, v1 + "/reload", public, answer(apiReload), small},
 		{post, v1 + "/cluster/init", public, answerTo(apiInit), small},
 		{post, v1 + "/cluster/leave", public, answer(apiLeave), small},
 		{post, v1 + "/cluster/stay", public, answer(apiStay), small},
@@ -321,10 +318,8 @@ func apiClusterRoutes() []route {
 // apiSlotRoutes is the node with its HSM, its slots, and who opens them.
 func apiSlotRoutes() []route {
 	return []route{
-		{post, v1 + "/unseal", public, answerTo(apiUnseal), small},
 		{get, v1 + "/forecast", cluster.MayView, answer(apiForecast), none},
 		{get, v1 + "/custody", cluster.MayView, answer(apiCustody), none},
-		{post, v1 + "/protection", cluster.MayManageCodes, answerTo(apiProtect), small},
 		{get, v1 + "/hsm", cluster.MayView, answer(apiHSM), none},
 		{get, v1 + "/hsms", cluster.MayView, answer(apiHSMs), none},
 		{get, v1 + "/hsm/modules", cluster.MayView, answer(apiModules), none},

@@ -36,12 +36,13 @@ type Config struct {
 	RecentLog fmt.Stringer // the last lines of Log, for support bundles; may be nil
 }
 
+// A Reloader reads the configuration file of the daemon again.
+type Reloader = apiserver.Reloader
+
 // Server serves the console and the API of one node. The caller makes the listeners.
 type Server struct {
 	node     *node.Node
 	log      *slog.Logger
-	reloader Reloader
-	recent   fmt.Stringer
 	api      *apiserver.Server
 	views    *views
 	static   *static
@@ -79,7 +80,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("templates: %w", err)
 	}
 	s := &Server{
-		node: cfg.Node, log: cfg.Log.With("part", "webconf"), reloader: cfg.Reloader, recent: cfg.RecentLog, views: v, static: files,
+		node: cfg.Node, log: cfg.Log.With("part", "webconf"), views: v, static: files,
 		sessions: authn.NewSessions(cfg.Node), starts: authn.NewStore[startState]("start-"+cfg.Node.Name(), nil), tries: authn.NewThrottle(),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())

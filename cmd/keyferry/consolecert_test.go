@@ -27,6 +27,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node"
 	toml "github.com/pelletier/go-toml/v2"
@@ -332,7 +333,7 @@ func printed[T any](n *companyNode, args ...string) (v T) {
 
 // problems returns those that concern the console's certificate.
 func (n *companyNode) problems() (text string) {
-	for _, p := range printed[status](n, "status").Problems {
+	for _, p := range printed[api.Status](n, "status").Problems {
 		if strings.Contains(p.Text, "of the console") {
 			text += p.Text
 		}

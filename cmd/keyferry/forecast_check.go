@@ -28,7 +28,7 @@ type restartCheck struct {
 // restartFacts are what the check decides on. They come from routes that all released daemons have.
 type restartFacts struct {
 	program  string // the version that would start
-	status   status
+	status   api.Status
 	forecast coverage.Forecast // of a member only
 	jobs     []acts.Job
 }
@@ -63,7 +63,7 @@ func (a *app) checkRestart(ctx context.Context, socket, configPath string) error
 
 func readRestartFacts(ctx context.Context, c *api.Client) (f restartFacts, err error) {
 	f.program = version()
-	if f.status, err = get[status](ctx, c, "/status"); err != nil || !f.status.Member {
+	if f.status, err = api.GetStatus.Call(ctx, c, api.None{}); err != nil || !f.status.Member {
 		return f, err
 	}
 	forecasts, err := get[[]coverage.Forecast](ctx, c, "/forecast?node="+url.QueryEscape(f.status.Node))
@@ -131,7 +131,7 @@ func (f restartFacts) objections() []string {
 }
 
 // sameConfiguration returns an error unless this program would start as the same node, with a file that is in effect.
-func sameConfiguration(path, socket string, s status) error {
+func sameConfiguration(path, socket string, s api.Status) error {
 	cfg, err := config.Read(path)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -50,7 +51,7 @@ func TestRestartObjections(t *testing.T) {
 	} {
 		f := restartFacts{
 			program:  "v1.2.1-0.20261226091011-68a46f8b1234",
-			status:   status{Version: "v1.2.0", Member: true, Quorum: true, Sealing: nodekey.Sealing{Protector: cluster.ByFile}},
+			status:   api.Status{Version: "v1.2.0", Member: true, Quorum: true, Sealing: nodekey.Sealing{Protector: cluster.ByFile}},
 			forecast: coverage.Forecast{Slots: []coverage.SlotForecast{{Slot: "ca", Opens: true}}},
 			jobs:     []acts.Job{{State: acts.JobDone}},
 		}

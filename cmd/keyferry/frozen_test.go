@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 )
 
 // leaderFreezes stops the leader's process in the middle of its work. The other nodes go on while it sleeps, also with what
@@ -15,7 +16,7 @@ func leaderFreezes(t *testing.T, d *testDemo) {
 	leader := -1
 	d.settle(t, "somebody leads", func() bool {
 		for i, n := range d.Nodes {
-			if asJSON[status](t, d, i, "status").Leader == n.Name {
+			if asJSON[api.Status](t, d, i, "status").Leader == n.Name {
 				leader = i
 			}
 		}
@@ -27,13 +28,13 @@ func leaderFreezes(t *testing.T, d *testDemo) {
 	began := time.Now()
 	d.must(t, other, "", "apps", "add", "while-it-sleeps", "--slot", d.Slots[0].Label)
 	t.Logf("%s was replaced, and the change made, after %v", d.Nodes[leader].Name, time.Since(began))
-	if s := asJSON[status](t, d, other, "status"); s.Leader == d.Nodes[leader].Name || !s.Quorum {
+	if s := asJSON[api.Status](t, d, other, "status"); s.Leader == d.Nodes[leader].Name || !s.Quorum {
 		t.Errorf("while %s sleeps: %+v", d.Nodes[leader].Name, s)
 	}
 	syscall.Kill(pid, syscall.SIGCONT)
 	d.settle(t, "the old leader follows and has the change", func() bool {
 		list, err := d.keyferry(leader, "", "apps")
-		s := asJSON[status](t, d, leader, "status")
+		s := asJSON[api.Status](t, d, leader, "status")
 		return err == nil && strings.Contains(list, "while-it-sleeps") && s.Quorum && s.Leader != d.Nodes[leader].Name
 	})
 	d.must(t, leader, "", "apps", "remove", "while-it-sleeps")

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/recovery"
 )
 
@@ -37,11 +38,11 @@ func lostQuorum(t *testing.T, d *testDemo) {
 		}
 		first = d.daemon(t, 0)
 		d.settle(t, "node1 answers again", func() bool { _, err := d.keyferry(0, "", "status"); return err == nil })
-		if s := asJSON[status](t, d, 0, "status"); (len(s.Nodes) == 1) != (step == "force: decided") {
+		if s := asJSON[api.Status](t, d, 0, "status"); (len(s.Nodes) == 1) != (step == "force: decided") {
 			t.Errorf("%s: %d nodes are in the cluster", step, len(s.Nodes))
 		}
 	}
-	d.settle(t, "node1 rules", func() bool { return asJSON[status](t, d, 0, "status").Quorum })
+	d.settle(t, "node1 rules", func() bool { return asJSON[api.Status](t, d, 0, "status").Quorum })
 	d.must(t, 0, "", "slots", "create", "after")
 	d.says(t, 0, "the only one", left.Sentence+"\n", "cluster", "recover", "--force")
 	d.daemon(t, 1)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/notify"
 )
@@ -114,7 +115,7 @@ func TestNotifications(t *testing.T) {
 		t.Error(out)
 	}
 	leader := 0 // node3 has just returned; should it lead all the same, another node dies
-	if asJSON[status](t, d, 0, "status").Leader == "node2" {
+	if asJSON[api.Status](t, d, 0, "status").Leader == "node2" {
 		leader = 1
 	}
 	kill(leader)

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/spf13/cobra"
 )
@@ -29,16 +30,11 @@ directory can still be opened as before. To change the passphrase, run "keyferry
 passphrase" again.`,
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: []string{cluster.ByFile, cluster.ByPassphrase, cluster.ByTPM},
-		RunE: send(a, "/protection", func(c *cobra.Command, args []string) (any, error) {
-			body := map[string]any{"by": args[0]}
-			if args[0] == cluster.ByPassphrase {
-				passphrase, err := a.newSecret("New passphrase of the node key")
-				if err != nil {
-					return nil, err
-				}
-				body["passphrase"] = passphrase
+		RunE: call(a, api.SetProtection, func(_ *cobra.Command, args []string) (q api.SetProtectionRequest, err error) {
+			if q.By = args[0]; q.By == cluster.ByPassphrase {
+				q.Passphrase, err = a.newSecret("New passphrase of the node key")
 			}
-			return body, nil
+			return q, err
 		}, sealingTable),
 	})
 }
@@ -51,23 +47,21 @@ func (a *app) unsealCommand() *cobra.Command {
 and opens its generated slots. If a TPM protects the key, no passphrase is needed: the node asks
 the TPM again.`,
 		Args: cobra.NoArgs,
-		RunE: send(a, "/unseal", func(c *cobra.Command, _ []string) (any, error) {
-			s, err := get[status](c.Context(), a.client(), "/status")
+		RunE: call(a, api.Unseal, func(c *cobra.Command, _ []string) (q api.UnsealRequest, err error) {
+			s, err := api.GetStatus.Call(c.Context(), a.client(), api.None{})
+			switch {
+			case err != nil:
+				return q, err
+			case s.Sealing.Sealed == "":
+				return q, errors.New("this node is not sealed")
+			case s.Sealing.Protector == cluster.ByTPM:
+				return q, nil
+			}
+			secret, err := a.secrets("Passphrase of the node key")
 			if err != nil {
-				return nil, err
+				return q, err
 			}
-			if s.Sealing.Sealed == "" {
-				return nil, errors.New("this node is not sealed")
-			}
-			body := map[string][]byte{}
-			if s.Sealing.Protector != cluster.ByTPM {
-				secret, err := a.secrets("Passphrase of the node key")
-				if err != nil {
-					return nil, err
-				}
-				body["passphrase"] = secret[0]
-			}
-			return body, nil
+			return api.UnsealRequest{Passphrase: secret[0]}, nil
 		}, func(s nodekey.Sealing, row func(...any)) {
 			if s.Sealed == "" {
 				row("Node", "unsealed")

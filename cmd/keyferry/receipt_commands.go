@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
 )
@@ -33,7 +34,7 @@ func (a *app) receiptExport() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.client()
 			if of == "" {
-				s, err := get[status](c.Context(), cl, "/status")
+				s, err := api.GetStatus.Call(c.Context(), cl, api.None{})
 				if err != nil {
 					return err
 				}

@@ -7,7 +7,6 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/daemon"
-	"github.com/keyferry/keyferry/node"
 	"github.com/spf13/cobra"
 )
 
@@ -23,8 +22,8 @@ the settings that need a restart. A wrong file changes nothing.
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg, _ := config.Read(config.DefaultPath) // the daemon says what is wrong with its file
-			r, err := post[node.Reloaded](c.Context(), api.NewSocketClient(a.socketOf(c, cfg)), "/reload", nil)
-			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == "not_found" {
+			r, err := api.Reload.Call(c.Context(), api.NewSocketClient(a.socketOf(c, cfg)), api.None{})
+			if api.CodeOf(err) == api.NotFound {
 				return errors.New(`the running daemon is an older version, which cannot reload: restart it instead. "keyferry forecast" shows what that closes`)
 			}
 			if err = a.show(r, err, func(row func(...any)) { row(daemon.ReloadSummary(r)) }); err == nil && len(r.Unusable) > 0 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -64,7 +65,7 @@ func TestFirstStartOfADaemon(t *testing.T) {
 		people, err := n.keyferry("", "people", "list")
 		return err == nil && strings.Contains(people, "alice")
 	})
-	var st status
+	var st api.Status
 	if err := json.Unmarshal([]byte(n.must("", "status", "-o", "json")), &st); err != nil {
 		t.Fatal(err)
 	}

@@ -7,56 +7,25 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/webcert"
-	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/nodekey"
-	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/spf13/cobra"
 )
 
-// A status is what the daemon says of itself and its cluster.
-type status struct {
-	Node    string  `json:"node"`
-	Version string  `json:"version"`
-	Uptime  float64 `json:"uptime_seconds"`
-	Member  bool    `json:"member"`
-	Cluster struct {
-		ID   string `json:"id"`
-		Name string `json:"name"`
-	} `json:"cluster"`
-	WebConf     string         `json:"webconf"`
-	Fingerprint string         `json:"fingerprint"`
-	Reloaded    node.Reloaded  `json:"last_reload,omitzero"`
-	Console     webcert.Status `json:"console_certificate,omitzero"`
-	Quorum      bool           `json:"quorum"`
-	Leader      string         `json:"leader"`
-	Role        string         `json:"role"`
-	Nodes       []struct {
-		Name    string  `json:"name"`
-		Status  string  `json:"status"`
-		Answers bool    `json:"answers"`
-		WebConf string  `json:"webconf"`
-		Version string  `json:"version"`
-		Older   bool    `json:"older,omitempty"`
-		Voter   bool    `json:"voter"`
-		Uptime  float64 `json:"uptime_seconds,omitempty"`
-		Clock   *clock  `json:"clock,omitempty"`
-	} `json:"nodes"`
-	Left  *node.LeftBehind `json:"left,omitempty"`
-	Slots struct {
-		Active int `json:"active"`
-		Total  int `json:"total"`
-	} `json:"slots"`
-	Keys     coverage.Summary    `json:"keys"`
-	Sealing  nodekey.Sealing     `json:"sealing"`
-	Problems []situation.Problem `json:"problems"`
+// statusOutput is the JSON of "keyferry status". It also has the empty fields that the API omits.
+type statusOutput struct {
+	api.Status
+	Cluster     api.ClusterName `json:"cluster"`
+	WebConf     string          `json:"webconf"`
+	Fingerprint string          `json:"fingerprint"`
+	Leader      string          `json:"leader"`
+	Role        string          `json:"role"`
 }
 
-// votes says what the loss of a node means.
-func (s status) votes() string {
+// votesText says what the loss of a node means.
+func votesText(s api.Status) string {
 	var voters []string
 	answers := map[string]bool{}
 	for _, n := range s.Nodes {
@@ -68,15 +37,8 @@ func (s status) votes() string {
 	return coverage.CountVotes(voters, func(name string) bool { return answers[name] }).String()
 }
 
-// A clock is how far that of another node is ahead, in seconds.
-type clock struct {
-	Ahead  float64 `json:"ahead"`
-	Within float64 `json:"within"` // the true difference is no further away than that
-	Past   bool    `json:"past_limit"`
-}
-
-// words are those of the page Cluster.
-func (c clock) words() string {
+// clockText describes a clock as the page Cluster does.
+func clockText(c api.NodeClock) string {
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 	n := acts.Clock{Known: true, Ahead: seconds(c.Ahead), Within: seconds(c.Within)}
 	switch {
@@ -93,11 +55,15 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of this node and its cluster, with problems and what to do",
 		Args:  cobra.NoArgs,
-		RunE:  list(a, at("/status"), statusTable),
+		RunE: func(c *cobra.Command, _ []string) error {
+			s, err := api.GetStatus.Call(c.Context(), a.client(), api.None{})
+			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role}
+			return a.show(out, err, func(row func(...any)) { statusTable(s, row) })
+		},
 	})
 }
 
-func statusTable(s status, row func(...any)) {
+func statusTable(s api.Status, row func(...any)) {
 	row("Node", s.Node+" ("+s.Version+")")
 	if s.Uptime > 0 { // a daemon of an older version does not report it
 		row("Uptime", words.Span(time.Duration(s.Uptime*float64(time.Second))))
@@ -122,19 +88,19 @@ func statusTable(s status, row func(...any)) {
 }
 
 // memberTable prints what only a member of a cluster knows.
-func memberTable(s status, row func(...any)) {
+func memberTable(s api.Status, row func(...any)) {
 	row("Cluster", s.Cluster.Name)
 	row("WebConf", s.WebConf)
 	row("TLS fingerprint", s.Fingerprint)
 	if s.Left != nil {
 		row("Left behind", fmt.Sprintf("%s was forced to continue without this node, %s", s.Left.Node, ago(s.Left.Time)))
 	}
-	row("Votes", s.votes())
+	row("Votes", votesText(s))
 	row("Leader", orDash(s.Leader)+map[bool]string{false: " (no majority: nothing can be changed)"}[s.Quorum])
 	for _, n := range s.Nodes {
 		clock := ""
 		if n.Clock != nil && n.Answers && n.Name != s.Node {
-			clock = ", " + n.Clock.words()
+			clock = ", " + clockText(*n.Clock)
 		}
 		vote := ""
 		if !n.Voter && n.Status == string(cluster.Connected) {

@@ -79,13 +79,15 @@ func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
 	daemon := api.NewSocketClient(o.socket)
 	b.Add("versions.txt", "the program, the system and the libraries of modules", func() (string, error) { return support.Versions(ctx, version(), cfg.Modules), nil })
 	b.Add("configuration.toml", "the configuration file with its defaults, without secrets", func() (string, error) { return redacted, err })
-	b.Add("status.json", "state and problems, as keyferry status shows them", func() (string, error) { return askJSON(ctx, daemon, "/status") })
-	b.Add("modules.json", "versions, tokens and self-tests of the running modules", func() (string, error) { return askJSON(ctx, daemon, "/hsm") })
+	b.Add("status.json", "state and problems, as keyferry status shows them", func() (string, error) { return askJSON(ctx, daemon, api.GetStatus.Operation) })
+	b.Add("modules.json", "versions, tokens and self-tests of the running modules", func() (string, error) {
+		return askJSON(ctx, daemon, &api.Operation{Spec: api.Spec{Method: "GET", Path: "/hsm"}})
+	})
 	b.Add("unit.txt", "the systemd unit and its drop-ins, without secrets", func() (string, error) { return support.UnitFiles(b.Filter) })
 	b.Add("unit-state.txt", "the state of the unit", func() (string, error) { return support.UnitState(ctx) })
 	b.Add("daemon.log", "the last lines of the log of the running daemon, from its memory", func() (string, error) {
-		log, err := askBriefly[struct{ Text string }](ctx, daemon, "/log")
-		if refused, ok := errors.AsType[*api.Error](err); ok && refused.Code == "not_found" {
+		log, err := askBriefly(ctx, daemon, api.GetLog)
+		if api.CodeOf(err) == api.NotFound {
 			err = errors.New("the running daemon has an older version, which keeps no log in memory")
 		}
 		if err == nil && log.Text == "" {
@@ -130,15 +132,15 @@ func redactedConfig(path string, filter *support.Filter) (cfg config.File, redac
 }
 
 // askBriefly does not wait long for a daemon that hangs.
-func askBriefly[T any](ctx context.Context, c *api.Client, path string) (T, error) {
+func askBriefly[T any](ctx context.Context, c *api.Client, op api.Op[api.None, T]) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	return get[T](ctx, c, path)
+	return op.Call(ctx, c, api.None{})
 }
 
 // askJSON keeps all fields of an answer, also those that only the daemon's version has.
-func askJSON(ctx context.Context, c *api.Client, path string) (string, error) {
-	raw, err := askBriefly[json.RawMessage](ctx, c, path)
+func askJSON(ctx context.Context, c *api.Client, op *api.Operation) (string, error) {
+	raw, err := askBriefly(ctx, c, api.Op[api.None, json.RawMessage]{Operation: op})
 	if err != nil {
 		return "", err
 	}

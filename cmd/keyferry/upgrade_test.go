@@ -292,7 +292,7 @@ func (u *upgrade) lead(i int) {
 	for range 20 {
 		var leader string
 		u.done(u.Nodes[i].Await(u.t.Context(), "somebody leads", func() (bool, error) {
-			s, err := get[status](u.t.Context(), c, "/status")
+			s, err := api.GetStatus.Call(u.t.Context(), c, api.None{})
 			leader = s.Leader
 			return leader != "", err
 		}))

@@ -120,7 +120,7 @@ func (w *writers) openSlot() error {
 
 // leader is who leads, as the other node sees it.
 func (w *writers) leader(n *loneNode) string {
-	var s status
+	var s api.Status
 	out, err := n.keyferry("", "status", "-o", "json")
 	if err != nil || json.Unmarshal([]byte(out), &s) != nil || !s.Quorum {
 		return ""

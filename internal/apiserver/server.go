@@ -58,6 +58,7 @@ func allRoutes() []route {
 		jobRoutes(),
 
 		// Nodes and people.
+		statusRoutes(),
 
 		// Slots and their codes.
 		slotRoutes(),

@@ -16,19 +16,8 @@ type client struct{ api *api.Client }
 
 func newClient(socket string) client { return client{api.NewSocketClient(socket)} }
 
-type statusResponse struct {
-	Member bool `json:"member"`
-	Quorum bool `json:"quorum"`
-	Nodes  []struct {
-		Status  string `json:"status"`
-		Answers bool   `json:"answers"`
-	} `json:"nodes"`
-}
-
-func (c client) status(ctx context.Context) (statusResponse, error) {
-	var resp statusResponse
-	err := c.api.Do(ctx, http.MethodGet, "/status", nil, &resp)
-	return resp, err
+func (c client) status(ctx context.Context) (api.Status, error) {
+	return api.GetStatus.Call(ctx, c.api, api.None{})
 }
 
 func (c client) initCluster(ctx context.Context, name string) error {

@@ -1,0 +1,119 @@
+package api
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// GetStatus returns the state of this node and its cluster, with the current problems. On the Unix
+// socket it also works while the node is new or sealed.
+var GetStatus = declare[Status](Spec{
+	Name: "GetStatus", Summary: "Get the status",
+	Method: get, Path: "/status", May: cluster.MayView, Reach: Network, Always: true,
+}, None{})
+
+// Status is the state of a node and its cluster, as that node sees it.
+type Status struct {
+	Node    string  `json:"node"`           // The name of this node.
+	Version string  `json:"version"`        // The version of its program.
+	Uptime  float64 `json:"uptime_seconds"` // Seconds since its daemon started.
+	// Whether the node takes part in a cluster. If it is new or sealed, this is false, and all fields
+	// about the cluster are empty.
+	Member      bool                `json:"member"`
+	Cluster     ClusterName         `json:"cluster,omitzero"`
+	WebConf     string              `json:"webconf,omitempty"`            // The URL of this node's console.
+	Fingerprint string              `json:"fingerprint,omitempty"`        // The SHA-256 fingerprint of the node's own TLS certificate.
+	Reloaded    node.Reloaded       `json:"last_reload,omitzero"`         // The result of the last reload of the configuration.
+	Console     webcert.Status      `json:"console_certificate,omitzero"` // The console's certificate, if the configuration names one.
+	Removed     time.Time           `json:"removed,omitzero"`             // When the node learned that it was removed from the cluster.
+	Left        *node.LeftBehind    `json:"left,omitempty"`               // Set if another node was forced to continue without this one.
+	Quorum      bool                `json:"quorum"`                       // Whether the cluster has a majority. Without one, nothing can be changed.
+	Leader      string              `json:"leader,omitempty"`             // The name of the leader.
+	Role        string              `json:"role,omitempty"`               // This node's role in Raft, such as leader or follower.
+	Nodes       []NodeStatus        `json:"nodes"`                        // All nodes, including this one.
+	Slots       SlotCount           `json:"slots"`
+	Keys        coverage.Summary    `json:"keys"`     // The keys of the whole cluster.
+	Sealing     nodekey.Sealing     `json:"sealing"`  // What protects the stored codes, and why the node is sealed if it is.
+	Problems    []situation.Problem `json:"problems"` // What needs attention, the most severe first.
+}
+
+// ClusterName identifies a cluster.
+type ClusterName struct {
+	ID   string `json:"id"`   // The unique ID of the cluster.
+	Name string `json:"name"` // The name that it was created with.
+}
+
+// NodeStatus is the state of one node of the cluster.
+type NodeStatus struct {
+	Name    string     `json:"name"`                     // The name of the node.
+	Status  string     `json:"status"`                   // The state of its membership, such as connected.
+	Answers bool       `json:"answers"`                  // Whether it is online.
+	WebConf string     `json:"webconf"`                  // The URL of its console.
+	Version string     `json:"version"`                  // The version of its program.
+	Older   bool       `json:"older,omitempty"`          // Whether it must be upgraded, because other nodes have a newer program.
+	Voter   bool       `json:"voter"`                    // Whether it has a vote.
+	Uptime  float64    `json:"uptime_seconds,omitempty"` // Missing if the node is offline or runs an older version.
+	Clock   *NodeClock `json:"clock,omitempty"`          // Missing until the node has answered.
+}
+
+// NodeClock compares the clock of a node with that of the node that answers.
+type NodeClock struct {
+	Ahead  float64 `json:"ahead"`      // Seconds that it is ahead; negative if it is behind.
+	Within float64 `json:"within"`     // The largest possible error of the measurement, in seconds.
+	Past   bool    `json:"past_limit"` // Whether the difference exceeds the setting clock_limit.
+}
+
+// SlotCount counts the slots of this node.
+type SlotCount struct {
+	Active int `json:"active"` // The slots that are active.
+	Total  int `json:"total"`  // All slots.
+}
+
+// GetLog returns the last lines of the daemon's log, which it keeps in memory.
+var GetLog = declare[Log](Spec{
+	Name: "GetLog", Summary: "Get the recent log of the daemon",
+	Method: get, Path: "/log", May: cluster.MayManageNodes, Always: true,
+}, None{})
+
+// Log is the response of GetLog.
+type Log struct {
+	Text string `json:"text"` // The lines, oldest first.
+}
+
+// Reload makes the daemon read its configuration file again, without closing a slot. The response
+// names the settings that need a restart. A wrong file changes nothing.
+var Reload = declare[node.Reloaded](Spec{
+	Name: "Reload", Summary: "Reload the configuration file",
+	Method: post, Path: "/reload", May: cluster.MayManageNodes, Always: true, Lenient: true,
+}, None{})
+
+// SetProtection chooses what protects the key that encrypts the codes that this node stores. The key
+// itself does not change, so older copies of the data directory can still be opened as before.
+var SetProtection = declare[nodekey.Sealing](Spec{
+	Name: "SetProtection", Summary: "Choose what protects the stored codes",
+	Method: post, Path: "/protection", May: cluster.MayManageCodes, Reach: Network,
+}, SetProtectionRequest{By: cluster.ByTPM})
+
+// SetProtectionRequest is the request of SetProtection.
+type SetProtectionRequest struct {
+	By         string `json:"by"`                  // One of file, passphrase and tpm.
+	Passphrase []byte `json:"passphrase,omitzero"` // The new passphrase, if by is passphrase.
+}
+
+// Unseal opens the node key after a start. The node then rejoins its cluster and activates its
+// generated slots.
+var Unseal = declare[nodekey.Sealing](Spec{
+	Name: "Unseal", Summary: "Unseal this node",
+	Method: post, Path: "/unseal", May: cluster.MayManageCodes, Always: true,
+}, UnsealRequest{Passphrase: []byte("example-passphrase")})
+
+// UnsealRequest is the request of Unseal.
+type UnsealRequest struct {
+	Passphrase []byte `json:"passphrase,omitzero"` // The passphrase of the node key. Omit it if a TPM protects the key.
+}

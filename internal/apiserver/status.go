@@ -1,0 +1,88 @@
+package apiserver
+
+import (
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+func statusRoutes() []route {
+	return []route{
+		handle(api.GetStatus, getStatus),
+		handle(api.GetLog, getLog),
+		handle(api.Reload, reload),
+		handle(api.SetProtection, setProtection),
+		handle(api.Unseal, unseal),
+	}
+}
+
+func getStatus(c *call, _ api.None) (api.Status, error) {
+	n := c.cfg.Node
+	s := api.Status{
+		Node: n.Name(), Version: n.Version(), Uptime: n.Uptime().Round(time.Millisecond).Seconds(),
+		Sealing: n.Sealing(), Console: c.cfg.Certificate.Status(), Reloaded: n.LastReload(),
+		Nodes: []api.NodeStatus{}, Problems: []situation.Problem{}, Keys: coverage.Summary{Alone: []string{}},
+	}
+	if c.m == nil {
+		return s, nil
+	}
+	v := c.situation()
+	s.Member, s.WebConf = true, n.WebURL()
+	s.Cluster = api.ClusterName{ID: v.State.Cluster.ID, Name: v.State.Cluster.Name}
+	s.Fingerprint, _ = c.m.Fingerprint() // empty until there is a certificate
+	s.Removed, s.Left = v.Removed, v.Left
+	s.Quorum, s.Leader, s.Role = v.Status.Quorum, v.Status.Leader, v.Status.Role
+	s.Slots = api.SlotCount{Active: v.Active(), Total: len(v.Slots)}
+	s.Keys, s.Problems = v.Summary, orEmpty(v.Problems())
+	for _, name := range v.Names() {
+		s.Nodes = append(s.Nodes, nodeStatus(v, name))
+	}
+	return s, nil
+}
+
+func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
+	n, seen := v.State.Nodes[name], v.Seen[name]
+	s := api.NodeStatus{
+		Name: name, Status: string(n.Status), Answers: seen.Answers, WebConf: n.WebURL, Version: n.Version,
+		Older: slices.Contains(v.State.Older(), name), Voter: slices.Contains(v.Status.Voters, name),
+	}
+	if uptime, ok := seen.Uptime(); ok {
+		s.Uptime = uptime.Round(time.Millisecond).Seconds()
+	}
+	if c := seen.Clock; c.Known {
+		s.Clock = &api.NodeClock{Ahead: c.Ahead.Seconds(), Within: c.Within.Seconds(), Past: c.Past(v.ClockLimit)}
+	}
+	return s
+}
+
+func getLog(c *call, _ api.None) (api.Log, error) {
+	if c.cfg.RecentLog == nil {
+		return api.Log{}, acts.Refuse("this daemon keeps no log in memory")
+	}
+	return api.Log{Text: c.cfg.RecentLog.String()}, nil
+}
+
+func reload(c *call, _ api.None) (node.Reloaded, error) {
+	if c.cfg.Reloader == nil {
+		return node.Reloaded{}, acts.Refuse("this daemon has no configuration file")
+	}
+	return c.cfg.Reloader.Reload(c.ctx, c.actor)
+}
+
+func setProtection(c *call, q api.SetProtectionRequest) (nodekey.Sealing, error) {
+	err := c.m.Protect(c.ctx, c.actor, q.By, q.Passphrase)
+	return c.cfg.Node.Sealing(), err
+}
+
+// unseal has no state to ask who may: anybody on the socket may try, and the passphrase decides.
+func unseal(c *call, q api.UnsealRequest) (nodekey.Sealing, error) {
+	err := c.cfg.Node.UnsealBy(c.ctx, q.Passphrase, c.actor)
+	return c.cfg.Node.Sealing(), httperr.Expose(err)
+}
