@@ -119,8 +119,8 @@ func TestOfflineOwner(t *testing.T) {
 
 	request := func(s *station, serial string) string { return filepath.Join(s.store, serial+".csr") }
 	certificate := func(s *station, serial string) string { return filepath.Join(s.store, serial+".crt") }
-	copyFile(t, request(b, b1), filepath.Join(stick, "1.csr"))
-	copyFile(t, request(b, b2), filepath.Join(stick, "2.csr"))
+	duplicateFile(t, request(b, b1), filepath.Join(stick, "1.csr"))
+	duplicateFile(t, request(b, b2), filepath.Join(stick, "2.csr"))
 	a.refuses("two devices claim", "", "import-csr", filepath.Join(stick, "1.csr"), filepath.Join(stick, "1.csr"))
 	a.must("", "import-csr", filepath.Join(stick, "1.csr"), filepath.Join(stick, "2.csr"))
 	a.refuses("cannot certify others yet", "code of A\n", "sign", "1", "all")
@@ -384,7 +384,7 @@ func replaced(t *testing.T, a, b *station, b1, stick string) {
 	b.want("valid/valid valid/valid")
 }
 
-func copyFile(t *testing.T, from, to string) {
+func duplicateFile(t *testing.T, from, to string) {
 	t.Helper()
 	text, err := os.ReadFile(from)
 	if err != nil {
