@@ -118,7 +118,7 @@ func (f auditFilter) wants(r auditRow) bool {
 	if f.Text == "" {
 		return true
 	}
-	all := strings.ToLower(strings.Join([]string{r.Act, words.ActWord(r.Act), r.Object, r.Detail, r.Intent, r.Node, r.Actor.String()}, "\n"))
+	all := strings.ToLower(strings.Join([]string{r.Act, words.ActWord(r.Act), r.Object, r.Detail, r.Intent, r.Node, r.Actor.String(), r.Actor.Token}, "\n"))
 	return strings.Contains(all, strings.ToLower(f.Text))
 }
 

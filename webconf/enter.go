@@ -34,6 +34,12 @@ func (c *call) toLogin() error {
 	return c.redirect(where)
 }
 
+// toFreshLogin leads somebody who is logged in through logging in again, and then to next. The session goes on
+// until the new login replaces it.
+func (c *call) toFreshLogin(next string) error {
+	return c.redirect("/login?again=1&next=" + url.QueryEscape(next))
+}
+
 // localPath is a path of this console, or "/": what comes from a form or an address must not lead
 // elsewhere.
 func localPath(s string) string {
@@ -47,6 +53,7 @@ func localPath(s string) string {
 
 type loginView struct {
 	Next        string
+	Again       bool   // somebody is logged in, and needs a fresh login
 	Ended       bool   // a session was open in this browser, and has ended
 	Notice      string // for everybody who comes here
 	Idle        string
@@ -60,6 +67,9 @@ func loginPage(c *call) error {
 		return c.redirect("/setup")
 	}
 	next := localPath(c.QueryParam("next"))
+	if c.actor.Kind != "" && c.QueryParams().Has("again") {
+		return showLogin(c, newForm("login", map[string]string{"next": next, "name": c.actor.Name}), false)
+	}
 	if c.actor.Kind != "" {
 		return c.redirect(c.landing(next))
 	}
@@ -73,7 +83,12 @@ func loginPage(c *call) error {
 }
 
 func showLogin(c *call, f *form, ended bool) error {
-	return c.show(page{Name: "login", Title: "Log in", Form: f, Data: loginView{Next: localPath(f.Value("next")), Ended: ended, Notice: c.m.Settings.Notice(), Idle: words.Span(c.m.Settings.SessionIdle()),
+	title, again := "Log in", c.actor.Kind != ""
+	if again {
+		title = "Log in again"
+	}
+	return c.show(page{Name: "login", Title: title, Form: f, Data: loginView{Next: localPath(f.Value("next")), Again: again, Ended: ended,
+		Notice: c.m.Settings.Notice(), Idle: words.Span(c.m.Settings.SessionIdle()),
 		Life: words.Span(authn.SessionLifetime), Passkeys: c.m.Passkeys.Offered() == nil, Certificate: c.shownCertificate()}})
 }
 

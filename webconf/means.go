@@ -25,6 +25,7 @@ type meansView struct {
 	PasskeyProblem string // why there can be none here
 	Locks          []lockRow
 	Sessions       []sessionRow
+	Tokens         []tokenRow
 	Silent         []string // nodes that did not say their sessions
 }
 
@@ -90,7 +91,7 @@ func (c *call) means(account cluster.Account, base string) meansView {
 		v.PasskeyProblem = words.Sentence(err.Error())
 	}
 	list, silent := c.m.Accounts.Sessions(c.Request().Context(), account.Name)
-	v.Silent = silent
+	v.Silent, v.Tokens = silent, c.tokensOf(account.Name)
 	for _, s := range list {
 		v.Sessions = append(v.Sessions, sessionRow{s, s.Node == c.m.Name() && c.session != nil && authn.ShortID(c.session.ID()) == s.ID})
 	}

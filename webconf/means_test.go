@@ -21,6 +21,7 @@ func meansOf(v *situation.Situation, text string, own bool) meansView {
 	m.Own, m.Base, m.Node, m.Silent = own, "/account", v.Node, []string{text, "node3"}
 	m.Sessions = []sessionRow{{people.Session{ID: "a", Node: v.Node, Browser: "Firefox", Address: "192.0.2.1", Method: "password", Began: v.Now, Seen: v.Now}, true},
 		{people.Session{ID: "b", Node: text, Browser: text, Address: text, Method: text}, false}}
+	m.Tokens = tokenRows(v.Now, text)
 	return m
 }
 

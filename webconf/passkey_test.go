@@ -54,13 +54,13 @@ func TestPasskeyInABrowser(t *testing.T) {
 	logout := func() {
 		c.do(chromedp.Submit(chromedp.CSS(`form[action="/logout"]`)), chromedp.WaitVisible(chromedp.ID("login-name")))
 	}
-	usePasskey := func() {
-		c.do(chromedp.Navigate(site+"/login?next=/slots"), chromedp.WaitVisible(chromedp.CSS(`a[href^="/login/passkey"]`)),
+	usePasskey := func(query string) {
+		c.do(chromedp.Navigate(site+"/login?"+query), chromedp.WaitVisible(chromedp.CSS(`a[href^="/login/passkey"]`)),
 			chromedp.Click(chromedp.CSS(`a[href^="/login/passkey"]`)), chromedp.WaitVisible(chromedp.CSS("form[data-ceremony] button:enabled")),
 			chromedp.Click(chromedp.CSS("form[data-ceremony] button")))
 	}
 	logout()
-	usePasskey()
+	usePasskey("next=/slots")
 	c.do(chromedp.WaitVisible(chromedp.CSS("nav.side")))
 	if where := evaluate[string](c, "location.pathname"); where != "/slots" {
 		t.Errorf("the passkey leads to %s", where)
@@ -70,11 +70,18 @@ func TestPasskeyInABrowser(t *testing.T) {
 		t.Errorf("the counter was %d and is %d", keys[0].Count, after)
 	}
 
+	before := a.web.sessions.Sessions(testAccount)[0]
+	usePasskey("again=1&next=" + newTokenPath)
+	c.do(chromedp.WaitVisible(chromedp.ID("token-name")))
+	if now := a.web.sessions.Sessions(testAccount); len(now) != 1 || !now[0].Began.After(before.Began) {
+		t.Errorf("logging in again has not replaced the session %+v: %+v", before, now)
+	}
+
 	logout()
 	if _, err := chromedp.Call(c.ctx, webauthn.SetUserVerified, webauthn.SetUserVerifiedParams{AuthenticatorID: device, IsUserVerified: false}); err != nil {
 		t.Fatal(err)
 	}
-	usePasskey()
+	usePasskey("next=/slots")
 	c.do(chromedp.WaitVisible(chromedp.CSS("form[data-ceremony] button:enabled")), chromedp.WaitVisible(chromedp.CSS(`[role="status"]:not(:empty)`)))
 	if text := evaluate[string](c, `document.querySelector("[role=status]").textContent`); !strings.Contains(text, "Try again") {
 		t.Errorf("without the right finger the page says %q", text)

@@ -102,6 +102,14 @@ var roleWhats = map[string]string{
 	cluster.BackupOperator:  "Views everything, and creates, verifies and downloads backups. Cannot restore them or change how they are protected.",
 }
 
+func newRoleBox(role string, slots []string) roleBox {
+	box := roleBox{Role: role, What: roleWhats[role]}
+	if box.PerSlot = role == cluster.CryptoOfficer || role == cluster.CryptoUser; box.PerSlot {
+		box.Slots = slots
+	}
+	return box
+}
+
 func newPersonView(s *situation.Situation, p *people.Person, me string, f *form) personView {
 	v := personView{Values: f}
 	slots := slices.Sorted(maps.Keys(s.State.Slots))
@@ -113,11 +121,7 @@ func newPersonView(s *situation.Situation, p *people.Person, me string, f *form)
 		}
 	}
 	for _, role := range cluster.Roles() {
-		box := roleBox{Role: role, What: roleWhats[role]}
-		if box.PerSlot = role == cluster.CryptoOfficer || role == cluster.CryptoUser; box.PerSlot {
-			box.Slots = slots
-		}
-		v.Roles = append(v.Roles, box)
+		v.Roles = append(v.Roles, newRoleBox(role, slots))
 	}
 	return v
 }
@@ -234,7 +238,7 @@ func changePerson(c *call) error {
 
 func disablePerson(c *call) error {
 	return personAct(c, "disable", func(p people.Person, _ *form) (string, error) {
-		return fmt.Sprintf("Account %s has been disabled. Its sessions have ended.", p.Name), c.m.Accounts.Disable(c.Request().Context(), c.actor, p.Name, true)
+		return fmt.Sprintf("Account %s has been disabled. Its sessions and API tokens have ended.", p.Name), c.m.Accounts.Disable(c.Request().Context(), c.actor, p.Name, true)
 	})
 }
 

@@ -69,6 +69,9 @@ func loginRoutes() []route {
 		{post, "/account/certificates", cluster.MayKeepAccount, addOwnCertificate, small},
 		{get, "/account/remove/:factor/:id", cluster.MayKeepAccount, removeOwnPage, none},
 		{post, "/account/remove/:factor/:id", cluster.MayKeepAccount, removeOwnFactor, small},
+		{get, newTokenPath, cluster.MayKeepAccount, newTokenPage, none},
+		{post, "/account/tokens", cluster.MayKeepAccount, createToken, small},
+		{post, "/account/tokens/revoke", cluster.MayRevokeTokens, revokeOwnToken, small},
 		{post, "/account/sessions/end", loggedIn, endOwnSession, small},
 		{post, "/account/sessions/end-all", loggedIn, endOtherSessions, small},
 	}
@@ -220,6 +223,7 @@ func peopleRoutes() []route {
 		{post, "/people/:name/login/certificates", cluster.MayManageAccounts, addTheirCertificate, small},
 		{get, "/people/:name/login/remove/:factor/:id", cluster.MayManageAccounts, removeTheirPage, none},
 		{post, "/people/:name/login/remove/:factor/:id", cluster.MayManageAccounts, removeTheirFactor, small},
+		{post, "/people/:name/login/tokens/revoke", cluster.MayManageAccounts, revokeTheirToken, small},
 		{post, "/people/:name/login/sessions/end", cluster.MayManageAccounts, endTheirSession, small},
 		{post, "/people/:name/login/sessions/end-all", cluster.MayManageAccounts, endTheirSessions, small},
 	}

@@ -33,7 +33,7 @@ the action. People approve in WebConf; this is not possible on the command line.
 func approvalsTable(list []approvals.View, row func(...any)) {
 	row("REQUEST", "ACTION", "OBJECT", "REQUESTER", "STATE", "APPROVALS", "VALID UNTIL", "WHO WOULD GAIN ACCESS")
 	for _, v := range list {
-		row(v.ID, v.Act, v.Object, v.Asker, stateOf(v), progressOf(v), v.Expires.UTC().Format("2006-01-02 15:04 UTC"), gainOf(v))
+		row(v.ID, v.Act, v.Object, v.Asker.String()+v.Asker.Via(), stateOf(v), progressOf(v), v.Expires.UTC().Format("2006-01-02 15:04 UTC"), gainOf(v))
 	}
 }
 
@@ -95,7 +95,7 @@ func approvalTable(v approvals.View, row func(...any)) {
 		row("Note", note)
 	}
 	row("Hash", v.Hash)
-	row("Requester", fmt.Sprintf("%s on %s", v.Asker, v.Node))
+	row("Requester", fmt.Sprintf("%s%s on %s", v.Asker, v.Asker.Via(), v.Node))
 	row("State", stateOf(v))
 	if v.Stalled != "" {
 		row("", v.Stalled)

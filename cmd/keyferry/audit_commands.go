@@ -40,7 +40,7 @@ func (a *app) auditCommand() *cobra.Command {
 		}, func(entries []cluster.Entry, row func(...any)) {
 			row("SEQ", "TIME", "NODE", "WHO", "ACTION", "OBJECT", "RESULT", "ALERT", "DETAIL")
 			for _, e := range slices.Backward(entries) {
-				row(e.Seq, e.Time.UTC().Format(time.RFC3339), e.Node, e.Actor, e.Act, e.Object, e.Result, orDash(e.Alert), e.Detail)
+				row(e.Seq, e.Time.UTC().Format(time.RFC3339), e.Node, e.Actor.String()+e.Actor.Via(), e.Act, e.Object, e.Result, orDash(e.Alert), e.Detail)
 			}
 		}),
 	}

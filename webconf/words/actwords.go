@@ -199,7 +199,7 @@ func actorWord(a cluster.Actor) string {
 	case cluster.ByNode:
 		return a.Name + " (automatic)"
 	}
-	return a.Name
+	return a.Name + a.Via()
 }
 
 // ByWord is the same for where the trail is only a text: "account/alice".

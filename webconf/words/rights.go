@@ -27,5 +27,6 @@ var rights = map[cluster.Permission]string{
 	cluster.MayManageEscrow:   "Create master escrow keys, and remove keys from escrow",
 	cluster.MayRecover:        "Recover keys from escrow, with the approval of others",
 	cluster.MayWithdraw:       "Withdraw own requests for approval",
-	cluster.MayKeepAccount:    "Change own password and login methods",
+	cluster.MayKeepAccount:    "Change own password and login methods, and create API tokens",
+	cluster.MayRevokeTokens:   "Revoke own API tokens",
 }

@@ -21,7 +21,7 @@ func requests(v *situation.Situation, console string) (list []notify.Finding) {
 		if outcome(v.State, a, v.Now) != "" {
 			continue
 		}
-		id, asks := situation.Request(a.ID), a.Asker.Name+" asks for approval: "
+		id, asks := situation.Request(a.ID), a.Asker.Name+a.Asker.Via()+" asks for approval: "
 		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
 		list = append(list, notify.Finding{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
 			Wording: notify.Wording{Text: asks + action(a) + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
@@ -68,7 +68,7 @@ func outcome(s *cluster.State, a cluster.Approval, now time.Time) string {
 func requestEnd(s *cluster.State, id string, now time.Time) string {
 	if a, known := s.Approvals[id]; known {
 		if how := outcome(s, a, now); how != "" {
-			return fmt.Sprintf("The request of %s %s: %s.", a.Asker.Name, how, action(a))
+			return fmt.Sprintf("The request of %s %s: %s.", a.Asker.Name+a.Asker.Via(), how, action(a))
 		}
 	}
 	return "Request " + id + " no longer waits for approval."

@@ -1,0 +1,132 @@
+package webconf
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+const newTokenPath = "/account/tokens/new"
+
+// A tokenRow is an API token as pages show it.
+type tokenRow struct {
+	authn.Token
+	RoleWords []string // that it has now
+}
+
+func newTokenRow(t authn.Token) tokenRow { return tokenRow{t, words.RolesWords(t.Current)} }
+
+// tokensOf returns the API tokens of an account that the actor may see.
+func (c *call) tokensOf(account string) (rows []tokenRow) {
+	for _, t := range authn.ListTokens(c.m.State(), c.actor, c.m.Name(), time.Now()) {
+		if t.Account == account {
+			rows = append(rows, newTokenRow(t))
+		}
+	}
+	return rows
+}
+
+// tokenFormView is what an account can give to a new token.
+type tokenFormView struct {
+	Roles   []roleBox
+	MaxDays int
+}
+
+func newTokenFormView(s *cluster.State, account cluster.Account) tokenFormView {
+	v := tokenFormView{MaxDays: authn.MaxTokenDays}
+	for _, r := range account.Roles {
+		box := newRoleBox(r.Role, slices.Sorted(maps.Keys(s.Slots)))
+		if len(r.Slots) > 0 {
+			box.Slots = r.Slots
+		}
+		v.Roles = append(v.Roles, box)
+	}
+	return v
+}
+
+// newTokenPage shows the form for a token, filled in from the address if createToken has put it there.
+func newTokenPage(c *call) error {
+	if !c.session.Data.Fresh() {
+		return c.toFreshLogin(c.Request().URL.RequestURI())
+	}
+	f := newForm("token", map[string]string{"days": strconv.Itoa(authn.DefaultTokenDays)})
+	maps.Copy(f.Values, c.QueryParams())
+	return showTokenForm(c, f)
+}
+
+func showTokenForm(c *call, f *form) error {
+	s := c.m.State()
+	return c.show(page{Name: "newtoken", Title: "Create API token", Nav: "/account", Crumbs: []crumb{{"Your account", "/account"}},
+		Form: f, Data: newTokenFormView(s, s.Accounts[c.actor.Name])})
+}
+
+// createdTokenView is the only place where the secret of a token is shown.
+type createdTokenView struct {
+	tokenRow
+	Secret   string
+	URL      string // of this node
+	OwnerCA  bool   // the certificate at URL is issued under the cluster's owner certificate
+	Approval string // the request that the token waits for
+	Waits    string // for whom, in words
+}
+
+func createToken(c *call) error {
+	f := c.readForm("token")
+	if !c.session.Data.Fresh() { // the form has no secret, and comes back filled in
+		return c.toFreshLogin(newTokenPath + "?" + f.Values.Encode())
+	}
+	req := authn.TokenRequest{Name: f.text("name"), Roles: rolesOf(f)}
+	if len(req.Roles) == 0 { // which would mean all of them
+		f.fail("roles", "Select at least one role.")
+	}
+	var err error
+	if req.Days, err = strconv.Atoi(f.text("days")); err != nil || req.Days < 1 {
+		f.fail("days", "Enter a number from 1 to %d.", authn.MaxTokenDays)
+	}
+	if !f.ok() {
+		return showTokenForm(c, f)
+	}
+	token, secret, err := authn.CreateToken(c.Request().Context(), c.m.Cluster, c.actor, req, time.Now())
+	if secret == "" {
+		return c.again(f, cluster.FieldOf(err), err, showTokenForm)
+	}
+	v := createdTokenView{tokenRow: newTokenRow(token), Secret: secret, URL: c.srv.node.WebURL(), OwnerCA: c.ownerIssuesURL(), Approval: httperr.Approval(err)}
+	if v.Approval != "" {
+		v.Waits = words.Sentence(httperr.Classify(err).Message)
+	}
+	return c.show(page{Name: "token", Title: "API token " + token.Name, Nav: "/account", Crumbs: []crumb{{"Your account", "/account"}}, Data: v})
+}
+
+// ownerIssuesURL reports whether a client of the configured URL gets the node's own certificate, rather than one from
+// files or that of a proxy.
+func (c *call) ownerIssuesURL() bool {
+	u, err := url.Parse(c.srv.node.WebURL())
+	return err == nil && !c.forwarded() && c.srv.certificate.For(u.Hostname()) == nil
+}
+
+func revokeOwnToken(c *call) error { return revokeToken(c, c.actor.Name, "/account") }
+
+func revokeTheirToken(c *call) error {
+	return revokeToken(c, c.Param("name"), paths.Login(c.Param("name")))
+}
+
+// revokeToken revokes a token of an account, and goes back to the page that lists it.
+func revokeToken(c *call, account, back string) error {
+	id := c.readForm("revoke").text("id")
+	if _, ok := c.m.State().Accounts[account].APIToken(id); !ok {
+		return httperr.NotFound("the account has no such API token: it may have been revoked already")
+	}
+	token, err := authn.RevokeToken(c.Request().Context(), c.m.Cluster, c.actor, c.m.Name(), id, time.Now())
+	if err != nil {
+		return err
+	}
+	return c.done(back, "The API token "+token.Name+" has been revoked. An offline node learns of it when it is back.")
+}

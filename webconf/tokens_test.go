@@ -1,0 +1,173 @@
+package webconf
+
+import (
+	"errors"
+	"html"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// tokenRows are a token that works and one that has expired and lost its roles.
+func tokenRows(now time.Time, text string) []tokenRow {
+	return []tokenRow{
+		newTokenRow(authn.Token{ID: text + ".0123abcd", Name: text, Created: now, Expires: now.Add(time.Hour),
+			Current: []cluster.RoleGrant{{Role: cluster.Auditor}, {Role: cluster.CryptoOfficer, Slots: []string{text, "b"}}}}),
+		newTokenRow(authn.Token{ID: "old.0123abcd", Name: "old", Created: now.Add(-48 * time.Hour), Expires: now.Add(-time.Hour), Expired: true}),
+	}
+}
+
+func tokenPages(v *situation.Situation, text string) []page {
+	account := cluster.Account{Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}, {Role: cluster.CryptoUser, Slots: []string{text}}}}
+	wrong := failed("token", text)
+	wrong.fail("roles", "%s", text)
+	row := tokenRows(v.Now, text)[0]
+	return []page{
+		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: newForm("token", nil), Data: newTokenFormView(v.State, cluster.Account{})},
+		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: newForm("token", nil), Data: newTokenFormView(v.State, account)},
+		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: wrong, Data: newTokenFormView(v.State, account)},
+		{Name: "token", Title: "API token", Nav: "/account", Data: createdTokenView{tokenRow: row, Secret: "kfa_" + strings.Repeat("W", 26), URL: text, OwnerCA: true}},
+		{Name: "token", Title: "API token", Nav: "/account", Data: createdTokenView{tokenRow: row, Secret: "kfa_x", URL: text, Approval: "abc", Waits: text}},
+	}
+}
+
+var tokenSecret = regexp.MustCompile(authn.TokenPrefix + `\w+`)
+
+// age makes the login of a browser too old for creating a token.
+func (a *appliance) age(t *testing.T, b *browser) {
+	t.Helper()
+	r := httptest.NewRequest(get, b.site, nil)
+	for _, c := range b.client.Jar.Cookies(r.URL) {
+		r.AddCookie(c)
+	}
+	session, err := a.web.sessions.Open(r)
+	if err != nil || session.ID() == "" {
+		t.Fatalf("the browser has no session: %v", err)
+	}
+	session.Data.Time = time.Now().Add(-authn.FreshLogin - time.Second)
+	if err := session.Save(httptest.NewRecorder(), r); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestTokenPages(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	a.slot(t, "payments", cluster.Generated)
+	alice := a.loggedIn(t)
+	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	create := func(b *browser, name string, more ...string) reply {
+		return b.post("/account/tokens", append([]string{"name", name, "days", "30", "role", cluster.CryptoOfficer}, more...)...)
+	}
+	authenticate := func(secret string) (cluster.Actor, error) { return authn.Authenticate(a.State(), secret, time.Now()) }
+
+	t.Run("create and revoke", func(t *testing.T) {
+		carl.get(newTokenPath).wants(t, http.StatusOK, "Crypto Officer", "payments")
+		carl.post("/account/tokens", "name", "ci", "days", "0").wants(t, http.StatusUnprocessableEntity, "Select at least one role.", "from 1 to 365")
+		create(carl, "ci", "role", cluster.SecurityOfficer).wants(t, http.StatusForbidden, "security-officer")
+		made := create(carl, "ci", "slots-"+cluster.CryptoOfficer, "payments")
+		made.wants(t, http.StatusOK, "Crypto Officer for payments", "keyferry --url "+a.site.URL+" --token-file ci.token --ca-file owner.pem status")
+		secret := tokenSecret.FindString(made.body)
+		actor, err := authenticate(secret)
+		if err != nil || actor.Name != "carl" || made.header.Get("Cache-Control") != "no-store" {
+			t.Fatalf("the token is of %+v (%v), on a page with %v", actor, err, made.header)
+		}
+		create(carl, "ci").wants(t, http.StatusUnprocessableEntity, "already")
+		if _, err := a.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: "x", Hash: weakHash(), New: true}, actor); !errors.Is(err, cluster.Denied) {
+			t.Fatalf("a token adds an account: %v", err)
+		}
+		for page, b := range map[string]*browser{"/account": carl, paths.Login("carl"): alice, "/audit?text=" + actor.Token + "&result=refused": alice} {
+			r := b.get(page)
+			r.wants(t, http.StatusOK, actor.Token)
+			lacks(t, r, secret)
+		}
+		alice.get("/audit").wants(t, http.StatusOK, "carl with API token "+actor.Token)
+		lacks(t, alice.get("/account"), actor.Token)
+		if strings.Contains(a.log.String(), secret) {
+			t.Error("the secret is in the log")
+		}
+
+		alice.post("/account/tokens/revoke", "id", actor.Token).wants(t, http.StatusNotFound)
+		alice.follow(alice.post(paths.Login("carl")+"/tokens/revoke", "id", actor.Token)).wants(t, http.StatusOK, "The API token ci has been revoked.")
+		if _, err := authenticate(secret); err == nil {
+			t.Error("a revoked token works")
+		}
+		actor, _ = authenticate(tokenSecret.FindString(create(carl, "ci").body))
+		carl.follow(carl.post("/account/tokens/revoke", "id", actor.Token)).wants(t, http.StatusOK, "has been revoked", "No API tokens")
+	})
+
+	// again asks for a token with an old login, lets logIn log in, and expects the form back as it was.
+	again := func(t *testing.T, b *browser, name string, logIn func(next string) reply) {
+		t.Helper()
+		a.unhurried()
+		a.age(t, b)
+		b.follow(b.get(newTokenPath)).wants(t, http.StatusOK, "Log in again")
+		asked := create(b, name)
+		page := b.follow(asked)
+		page.wants(t, http.StatusOK, "Log in again", "needs a recent login")
+		u, err := url.Parse(asked.location())
+		if err != nil || !strings.Contains(html.UnescapeString(page.body), `value="`+u.Query().Get("next")+`"`) {
+			t.Fatalf("the login page does not lead on as %s says: %v", asked.location(), err)
+		}
+		if back := b.follow(logIn(u.Query().Get("next"))); !strings.Contains(back.body, `value="`+name+`"`) || !strings.Contains(back.body, `value="crypto-officer" checked`) {
+			t.Errorf("the form has not come back: %s", back.text())
+		}
+		create(b, name).wants(t, http.StatusOK, "Copy the token now")
+	}
+	t.Run("fresh login", func(t *testing.T) {
+		a.age(t, alice)
+		alice.post("/account/sessions/end-all").wants(t, http.StatusSeeOther) // renews the session
+		alice.follow(create(alice, "renewed")).wants(t, http.StatusOK, "Log in again")
+		again(t, alice, "password", func(next string) reply {
+			alice.post("/login", "name", testAccount, "password", "wrong", "next", next).wants(t, http.StatusUnauthorized, "Log in again")
+			return alice.post("/login", "name", testAccount, "password", testPassword, "next", next)
+		})
+
+		cert := clientCertificate(t, "Alice", nil)
+		alice.uploadCertificate("/account/certificates", cert.Certificate[0], "password", testPassword).wants(t, http.StatusSeeOther)
+		card := a.showing(t, cert, new(int))
+		card.post("/login/certificate").wants(t, http.StatusSeeOther)
+		again(t, card, "certificate", func(next string) reply { return card.post("/login/certificate", "next", next) })
+
+		totp := secretOf(t, alice.post("/account/totp", "password", testPassword))
+		alice.post("/account/totp/finish", "code", codeAt(t, totp, time.Now())).wants(t, http.StatusSeeOther)
+		again(t, alice, "totp", func(next string) reply {
+			alice.follow(alice.post("/login", "name", testAccount, "password", testPassword, "next", next)).wants(t, http.StatusOK, "six digits")
+			alice.follow(create(alice, "half")).wants(t, http.StatusOK, "Log in again")
+			return alice.post("/login/code", "code", codeAt(t, totp, time.Now().Add(30*time.Second)), "next", next)
+		})
+	})
+
+	t.Run("policy", func(t *testing.T) {
+		a.unhurried()
+		a.colleague(t, "sam", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+		a.colleague(t, "sue", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+		if _, err := a.Cluster.Apply(t.Context(), &cluster.SetPolicy{Act: "account.put", Needs: 1, Role: cluster.SecurityOfficer}, root); err != nil {
+			t.Fatal(err)
+		}
+		made := create(carl, "waits")
+		made.wants(t, http.StatusOK, "Until then, the token cannot be used.")
+		secret := tokenSecret.FindString(made.body)
+		if _, err := authenticate(secret); !errors.Is(err, authn.ErrTokenUnknown) {
+			t.Fatalf("before approval: %v", err)
+		}
+		request := regexp.MustCompile(`/approvals/(\w+)`).FindStringSubmatch(made.body)
+		shown := alice.get(request[0])
+		shown.wants(t, http.StatusOK, "API token waits.")
+		lacks(t, shown, secret)
+		alice.post(request[0]+"/approve", "hash", a.State().Approvals[request[1]].Hash, "password", testPassword).wants(t, http.StatusSeeOther)
+		if _, err := authenticate(secret); err != nil {
+			t.Errorf("after approval: %v", err)
+		}
+	})
+}
