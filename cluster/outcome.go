@@ -79,7 +79,9 @@ func (c *Cluster) settle(ctx context.Context, p *part, asked string, term uint64
 	defer look.Stop()
 	for {
 		if now := p.leader(); now != asked {
-			c.askCommitted(patience, p, now)
+			brief, cancel := context.WithTimeout(patience, silenceTimeout)
+			c.askCommitted(brief, p, now)
+			cancel()
 		}
 		void := c.superseded(p, asked, term)
 		select {
@@ -102,17 +104,21 @@ func (c *Cluster) settle(ctx context.Context, p *part, asked string, term uint64
 	}
 }
 
-// askCommitted has this follower learn at once what the next leader has committed.
-func (c *Cluster) askCommitted(ctx context.Context, p *part, leader string) {
+// askCommitted returns the last index that the leader has committed, or 0 if it does not say. A follower learns it at once.
+func (c *Cluster) askCommitted(ctx context.Context, p *part, leader string) uint64 {
+	if leader == p.Node {
+		return c.silence().Committed
+	}
 	w, ok := p.Forward.(Watcher)
-	if !ok || leader == "" || leader == p.Node {
-		return
+	if !ok || leader == "" {
+		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, silenceTimeout)
-	defer cancel()
-	if s, err := w.Silence(ctx, leader); err == nil && s.Committed > 0 {
-		c.learn(p, leader, Answer{Index: s.Committed, Term: s.Term})
+	s, err := w.Silence(ctx, leader)
+	if err != nil || s.Committed == 0 {
+		return 0
 	}
+	c.learn(p, leader, Answer{Index: s.Committed, Term: s.Term})
+	return s.Committed
 }
 
 const (

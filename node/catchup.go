@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"time"
@@ -25,3 +26,6 @@ func (p *Peers) caughtUp(next http.Handler) http.Handler {
 		next.ServeHTTP(w, r)
 	})
 }
+
+// CatchUp waits until this node knows all that the leader has committed, and reports whether it does.
+func (m *Member) CatchUp(ctx context.Context) bool { return m.replica.CatchUp(ctx) }

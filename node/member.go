@@ -64,6 +64,7 @@ type Member struct {
 	HSMs      *hsms.HSMs
 
 	node     *Node
+	replica  *cluster.Cluster // Cluster, with the methods that its interface cannot gain
 	renewal  *renewal
 	standing *standing
 	log      *slog.Logger
@@ -164,7 +165,7 @@ func (m *Member) connect(rec identityRecord, bootstrap bool) (err error) {
 	if err != nil {
 		return err
 	}
-	m.Cluster = replica
+	m.Cluster, m.replica = replica, replica
 	m.host = m.newHost()
 	m.Jobs = m.host.Jobs
 	m.Settings = settings.New(m.host, n.cfg.ClockLimit) // others ask for the limit as soon as they can connect

@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"crypto/x509"
+	"net/http"
 	"net/url"
 
 	"github.com/keyferry/keyferry/internal/httperr"
@@ -113,16 +114,16 @@ type certificateView struct{ Account, Subject string }
 
 // clientCertificate is what the browser has shown on this connection; nil when it is nothing. A certificate of a proxy
 // says nothing about its clients.
-func (c *call) clientCertificate() *x509.Certificate {
-	if t := c.Request().TLS; t != nil && len(t.PeerCertificates) > 0 && !c.forwarded() {
-		return t.PeerCertificates[0]
+func (s *Server) clientCertificate(r *http.Request) *x509.Certificate {
+	if _, forwarded := s.client(r); r.TLS != nil && len(r.TLS.PeerCertificates) > 0 && !forwarded {
+		return r.TLS.PeerCertificates[0]
 	}
 	return nil
 }
 
 // shownCertificate is for the login page. It tells of a certificate only to who has its key.
 func (c *call) shownCertificate() *certificateView {
-	cert := c.clientCertificate()
+	cert := c.srv.clientCertificate(c.Request())
 	if cert == nil {
 		return nil
 	}
@@ -139,7 +140,7 @@ func certificateLogin(c *call) error {
 	if !c.srv.tries.Allow(c.RealIP()) {
 		return errTooFast
 	}
-	cert := c.clientCertificate()
+	cert := c.srv.clientCertificate(c.Request())
 	if cert == nil {
 		return loginAgain(c, f.Value("next"), httperr.Invalid("the browser has not presented a certificate on this connection: if it has one, close the browser and open it again"))
 	}

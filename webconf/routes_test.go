@@ -15,7 +15,7 @@ import (
 
 // TestRouteTables: each route is complete, and none is there twice.
 func TestRouteTables(t *testing.T) {
-	for name, routes := range map[string][]route{"console": consoleRoutes(), "start": startRoutes(), "programs": signRoutes(), "health": healthRoutes()} {
+	for name, routes := range map[string][]route{"console": consoleRoutes(), "start": startRoutes(), "health": healthRoutes()} {
 		want := map[string]bool{}
 		for _, r := range routes {
 			key := r.method + " " + r.path

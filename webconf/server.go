@@ -90,16 +90,17 @@ func New(cfg Config) (*Server, error) {
 	s.api = apiserver.New(apiserver.Config{
 		Node: cfg.Node, Log: s.log, Situation: &s.now, Running: s.running, Reloader: cfg.Reloader, RecentLog: cfg.RecentLog,
 		Certificate: cfg.Certificate, Fingerprint: s.fingerprintAtURL, BehindProxy: func() bool { return len(s.trusted()) > 0 }, ClientAddress: s.clientAddress,
+		ClientCertificate: s.clientCertificate,
 	})
 	onnode.Attach(cfg.Node, &s.now, cfg.Log.With("part", "notify"))
 	return s, nil
 }
 
-// Handler is the console, to be served as HTTPServer does. A node that belongs to no cluster has only
+// Handler is the console and the API for other machines, to be served as HTTPServer does. A node that belongs to no cluster has only
 // the pages that change this.
 func (s *Server) Handler() http.Handler {
 	console, start := secure.New(headers()).Handler(s.router(consoleRoutes(), (*call).fromBrowser, errorPage)), s.startHandler()
-	programs := s.router(signRoutes(), (*call).fromProgram, apiError)
+	programs := s.api.NetworkHandler()
 	health := s.Health()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if client, forwarded := s.client(r); forwarded {
@@ -109,7 +110,7 @@ func (s *Server) Handler() http.Handler {
 			health.ServeHTTP(w, r)
 			return
 		}
-		if forPrograms(r) {
+		if strings.HasPrefix(r.URL.Path+"/", api.Prefix+"/") {
 			programs.ServeHTTP(w, r)
 			return
 		}

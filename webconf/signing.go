@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -43,7 +44,7 @@ func (v signingView) Kinds() (list []choice) {
 }
 
 func newSigningView(s *cluster.State, now time.Time, url string) signingView {
-	v := signingView{Suspended: s.SuspendedClients(), Slots: slices.Sorted(maps.Keys(s.Slots)), URL: url + signPath}
+	v := signingView{Suspended: s.SuspendedClients(), Slots: slices.Sorted(maps.Keys(s.Slots)), URL: url + api.Prefix + api.Sign.Path}
 	v.Add = newForm("client", map[string]string{"uses": cluster.UseOther, "per_minute": strconv.Itoa(signing.DefaultPerMinute), "days": "365"})
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
 		c := s.SigningClients[name]

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -13,14 +14,17 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func (a *app) client() *api.Client { return api.NewSocketClient(a.socket) }
+func (a *app) client() *api.Client { return a.node }
 
 // socketOf returns the socket for a command that reads the daemon's configuration: the one that was asked for, or else that of cfg.
-func (a *app) socketOf(c *cobra.Command, cfg config.File) string {
-	if c.Flags().Changed("socket") || a.socket != config.DefaultSocket {
-		return a.socket
+func (a *app) socketOf(c *cobra.Command, cfg config.File) (string, error) {
+	switch {
+	case a.remote.url != "":
+		return "", errors.New("this command reads the files of a node: run it on the node, without --url and KEYFERRY_URL")
+	case c.Flags().Changed("socket") || a.socket != config.DefaultSocket:
+		return a.socket, nil
 	}
-	return cmp.Or(cfg.Socket, a.socket)
+	return cmp.Or(cfg.Socket, a.socket), nil
 }
 
 func get[T any](ctx context.Context, c *api.Client, path string) (T, error) {

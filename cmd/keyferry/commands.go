@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm/worker"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/spf13/cobra"
 )
@@ -19,7 +20,9 @@ type app struct {
 	out, err io.Writer
 
 	socket string // of the daemon
-	format string // "table" or "json"
+	remote remoteFlags
+	node   *api.Client // chosen by these
+	format string      // "table" or "json"
 }
 
 func newApp(in io.Reader, out, err io.Writer) *app { return &app{in: in, out: out, err: err} }
@@ -41,16 +44,18 @@ func (a *app) root() *cobra.Command {
 keys from HSM to HSM. No key ever leaves an HSM in plaintext.
 
 Commands talk to the daemon on this node through a Unix socket. Anyone who can open the socket
-can use them. Codes and passwords are entered on the terminal or read from standard input, one
-per line.`,
-		SilenceUsage:  true,
-		SilenceErrors: true,
-		Version:       version(),
+can use them. From another machine, use --url with an API token. Codes and passwords are entered
+on the terminal or read from standard input, one per line.`,
+		SilenceUsage:      true,
+		SilenceErrors:     true,
+		PersistentPreRunE: a.chooseNode,
+		Version:           version(),
 	}
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	root.PersistentFlags().StringVar(&a.socket, "socket", envOr("KEYFERRY_SOCKET", config.DefaultSocket), "`path` of the daemon's Unix socket (or KEYFERRY_SOCKET)")
+	a.remote.register(root)
 	root.AddGroup(&cobra.Group{ID: "node", Title: "This node:"}, &cobra.Group{ID: "keys", Title: "Slots and keys:"}, &cobra.Group{ID: "people", Title: "People:"},
 		&cobra.Group{ID: "more", Title: "More:"})
 	group(root, "node",

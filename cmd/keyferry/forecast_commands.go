@@ -51,7 +51,11 @@ Exit status with --check:
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if check {
 			cfg, _ := config.Read(configPath) // an error is an objection
-			return a.checkRestart(c.Context(), a.socketOf(c, cfg), configPath)
+			socket, err := a.socketOf(c, cfg)
+			if err != nil {
+				return err
+			}
+			return a.checkRestart(c.Context(), socket, configPath)
 		}
 		return show(c, args)
 	}

@@ -22,7 +22,11 @@ the settings that need a restart. A wrong file changes nothing.
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg, _ := config.Read(config.DefaultPath) // the daemon says what is wrong with its file
-			r, err := api.Reload.Call(c.Context(), api.NewSocketClient(a.socketOf(c, cfg)), api.None{})
+			socket, err := a.socketOf(c, cfg)
+			if err != nil {
+				return err
+			}
+			r, err := api.Reload.Call(c.Context(), api.NewSocketClient(socket), api.None{})
 			if api.CodeOf(err) == api.NotFound {
 				return errors.New(`the running daemon is an older version, which cannot reload: restart it instead. "keyferry forecast" shows what that closes`)
 			}

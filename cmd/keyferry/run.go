@@ -15,6 +15,9 @@ type requestFunc[Q any] = func(c *cobra.Command, args []string) (Q, error)
 // sends the zero value, and with a nil table it prints nothing.
 func call[Q, A any](a *app, op api.Op[Q, A], request requestFunc[Q], table func(v A, row func(...any))) runFunc {
 	return func(c *cobra.Command, args []string) (err error) {
+		if err := a.client().Check(op.Operation); err != nil {
+			return err
+		}
 		var q Q
 		if request != nil {
 			if q, err = request(c, args); err != nil {

@@ -40,7 +40,11 @@ keys and people, so read it before you send it. Nothing is sent anywhere.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg, _ := config.Read(o.config) // the bundle says what is wrong with the file
-			o.socket = a.socketOf(c, cfg)
+			socket, err := a.socketOf(c, cfg)
+			if err != nil {
+				return err
+			}
+			o.socket = socket
 			return a.writeBundle(c.Context(), o)
 		},
 	}

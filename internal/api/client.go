@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"reflect"
+	"strings"
 	"syscall"
 	"time"
 
@@ -22,8 +23,10 @@ import (
 // A Client calls operations on one node. It is safe for concurrent use.
 type Client struct {
 	base    string // URL, up to and including Prefix
+	token   string // empty on the socket
 	http    *http.Client
 	explain func(error) error // says what to do when the node cannot be reached
+	err     error             // of every call
 }
 
 // NewSocketClient returns a client for the daemon at a Unix socket.
@@ -45,9 +48,23 @@ func NewSocketClient(path string) *Client {
 	return &Client{base: "http://keyferry" + Prefix, http: &http.Client{Transport: transport}, explain: explain}
 }
 
+// FailingClient returns a client whose calls all return err.
+func FailingClient(err error) *Client { return &Client{err: err} }
+
+// Check returns the error that a call of o is certain to get, so that nobody is asked for a code in vain.
+func (c *Client) Check(o *Operation) error {
+	if c.token != "" && o.Reach == SocketOnly {
+		return &Error{Code: NotOnNetwork, Message: "an API token cannot do this: use the console, or run the command on the node, without --url and KEYFERRY_URL"}
+	}
+	return c.err
+}
+
 // Call performs the operation. If the node refuses, the error is an *Error.
 func (o Op[Q, A]) Call(ctx context.Context, c *Client, q Q) (A, error) {
 	var a A
+	if err := c.Check(o.Operation); err != nil {
+		return a, err
+	}
 	target, err := o.Target(q)
 	if err != nil {
 		return a, err
@@ -103,17 +120,32 @@ func (c *Client) send(ctx context.Context, method, target, mediaType string, bod
 	if body != nil {
 		req.Header.Set("Content-Type", mediaType)
 	}
+	if c.token != "" {
+		req.Header.Set("Authorization", "Bearer "+c.token)
+	}
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return nil, c.explain(err)
 	}
-	if resp.StatusCode < 300 {
+	if resp.StatusCode < 300 && !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") {
 		return resp, nil
 	}
 	defer resp.Body.Close()
 	var refusal ErrorResponse
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&refusal); err != nil || refusal.Error.Code == "" {
-		return nil, fmt.Errorf("unexpected answer from the daemon: %s", resp.Status)
+		return nil, c.unexpected(resp.StatusCode)
 	}
 	return nil, &refusal.Error
+}
+
+// unexpected explains a response that is not from the API.
+func (c *Client) unexpected(status int) error {
+	text := fmt.Sprint(status, " ", http.StatusText(status))
+	switch {
+	case c.token == "":
+		return fmt.Errorf("unexpected answer from the daemon: %s", text)
+	case status >= http.StatusInternalServerError || status == http.StatusRequestEntityTooLarge:
+		return fmt.Errorf("a proxy at %s has answered %s: check the proxy and the node, and whether a change was made before you repeat it", c.base, text)
+	}
+	return fmt.Errorf("%s is not the API of Keyferry (%s): check the URL, and upgrade the node if its version has no API tokens", c.base, text)
 }

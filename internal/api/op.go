@@ -12,6 +12,16 @@ import (
 // Prefix is the beginning of the path of every operation.
 const Prefix = "/api/v1"
 
+// Headers for reading one's own writes.
+const (
+	// IndexHeader in a response is the position in the cluster's log that the node has reached. In a
+	// request, it makes the node refuse to answer from an earlier position.
+	IndexHeader = "Keyferry-Index"
+
+	// StaleHeader is "true" if the node could not reach the leader, and may lack recent changes.
+	StaleHeader = "Keyferry-Stale"
+)
+
 // Reach says where an operation is served, and to whom.
 type Reach int
 

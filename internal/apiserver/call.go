@@ -24,6 +24,8 @@ type call struct {
 	m         *node.Member // nil only for an operation that is served always
 	notMember error        // why m is nil: the node is new or sealed
 
+	stale    bool // the node could not catch up with a leader
+	behind   bool // it lacks a change that the caller knows of
 	fromPage bool // the body is a form of the console, not the operation's
 }
 

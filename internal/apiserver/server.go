@@ -6,6 +6,7 @@ package apiserver
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/internal/webcert"
@@ -30,10 +32,11 @@ type Config struct {
 	Situation *situation.Source // shared with the pages, so that keys are compared once
 	Running   context.Context   // ends requests that wait when the node stops
 
-	Certificate   *webcert.Store             // of the console
-	Fingerprint   func() (string, error)     // of the certificate that a browser gets at the node's URL
-	BehindProxy   func() bool                // reports whether reverse proxies are configured
-	ClientAddress func(*http.Request) string // considers trusted proxies
+	Certificate       *webcert.Store                        // of the console
+	Fingerprint       func() (string, error)                // of the certificate that a browser gets at the node's URL
+	BehindProxy       func() bool                           // reports whether reverse proxies are configured
+	ClientCertificate func(*http.Request) *x509.Certificate // nil if there is none, or it is a proxy's
+	ClientAddress     func(*http.Request) string            // considers trusted proxies
 
 	Reloader  Reloader     // nil if there is no configuration file
 	RecentLog fmt.Stringer // the last lines of Log; may be nil
@@ -46,16 +49,20 @@ type Reloader interface {
 
 // A Server serves the API of one node.
 type Server struct {
-	cfg    Config
-	routes []route
+	cfg      Config
+	routes   []route
+	failures *authn.Throttle // of API tokens
 }
 
 // New returns a server for all operations.
-func New(cfg Config) *Server { return &Server{cfg: cfg, routes: allRoutes()} }
+func New(cfg Config) *Server {
+	return &Server{cfg: cfg, routes: allRoutes(), failures: authn.NewThrottle()}
+}
 
 func allRoutes() []route {
 	return slices.Concat(
 		jobRoutes(),
+		signRoutes(),
 
 		// Nodes and people.
 		statusRoutes(),
@@ -83,8 +90,15 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 			}
 			err = admit(c, r.op)
 			httpserve.LogActor(ec, c.actor)
-			if err != nil {
+			switch {
+			case err != nil:
 				return err
+			case c.behind:
+				return errBehind
+			case r.op.Consumes != "" && ec.Request().ContentLength > r.op.MaxBody:
+				return &http.MaxBytesError{Limit: r.op.MaxBody}
+			case c.m != nil && c.actor.Kind != "":
+				c.announceIndex()
 			}
 			return r.serve(c)
 		})

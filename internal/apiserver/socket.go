@@ -23,6 +23,12 @@ func admitLocal(c *call, op *api.Operation) (err error) {
 	if c.actor, err = SocketActor(c.ctx); err != nil || op.Always || op.Reach == api.Public {
 		return err
 	}
+	if c.m == nil {
+		return c.notMember
+	}
+	if err := c.catchUp(); err != nil {
+		return err
+	}
 	return c.authorizeOperation(op)
 }
 

@@ -1,0 +1,50 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// catchUpTimeout is how long a request waits for changes that were made on other nodes. They
+// usually arrive within a round trip.
+const catchUpTimeout = time.Second
+
+// catchUp lets a caller read its own writes, whichever node has made them. A node without a leader
+// answers from what it has and says so, unless the caller demands a log index that it lacks.
+func (c *call) catchUp() error {
+	var demanded uint64
+	if text := c.http.Request().Header.Get(api.IndexHeader); text != "" {
+		var err error
+		if demanded, err = strconv.ParseUint(text, 10, 64); err != nil {
+			return httperr.Invalid("the header %s must be a number from an earlier response", api.IndexHeader)
+		}
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, catchUpTimeout)
+	defer cancel()
+	c.stale = !c.m.CatchUp(ctx)
+	reached := func(s *cluster.State) bool { return s.Index >= demanded }
+	c.behind = !reached(acts.AwaitState(ctx, c.m.Cluster, catchUpTimeout, reached))
+	return nil
+}
+
+var errBehind = &httperr.Error{Status: http.StatusServiceUnavailable, Code: api.Behind, RetryAfter: time.Second,
+	Err: errors.New("this node has not received the change that the header " + api.IndexHeader + " names: try again, or ask another node")}
+
+// announceIndex tells a caller that has been admitted which state the response is based on.
+func (c *call) announceIndex() {
+	r := c.http.Response()
+	r.Before(func() {
+		r.Header().Set(api.IndexHeader, strconv.FormatUint(c.m.State().Index, 10))
+		if c.stale {
+			r.Header().Set(api.StaleHeader, "true")
+		}
+	})
+}

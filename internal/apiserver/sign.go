@@ -1,0 +1,34 @@
+package apiserver
+
+import (
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/node/signing"
+)
+
+func signRoutes() []route {
+	return []route{
+		handle(api.Sign, sign),
+		handle(api.GetSigningKey, getSigningKey),
+	}
+}
+
+func sign(c *call, q signing.Request) (signing.Signature, error) {
+	httpserve.LogQuietly(c.http) // there may be thousands, and they are counted
+	return c.m.Signing.Sign(c.ctx, c.signingCredential(), q)
+}
+
+func getSigningKey(c *call, q api.GetSigningKeyRequest) (signing.PublicKey, error) {
+	return c.m.Signing.Public(c.ctx, c.signingCredential(), q.Key)
+}
+
+// signingCredential returns the access token of the request, or else its client certificate.
+func (c *call) signingCredential() signing.Credential {
+	if token, ok := bearerToken(c.http.Request()); ok {
+		return signing.Credential{Token: token}
+	}
+	if certificate := c.cfg.ClientCertificate(c.http.Request()); certificate != nil {
+		return signing.Credential{Certificate: certificate.Raw}
+	}
+	return signing.Credential{}
+}
