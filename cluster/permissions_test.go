@@ -58,8 +58,40 @@ func wantPermissions(t *testing.T, base *State, commands map[string]Command) {
 		}
 		delete(want, name)
 	}
+	wantTokenPermissions(t, base, commands)
 	for name := range want {
 		t.Errorf("testdata/permissions.txt tells of %q, which there is not", name)
+	}
+}
+
+// inPerson are the commands of wantPermissions that no API token may send.
+var inPerson = strings.Fields(`approval.approve approval.reject api-token.create account.put account.password account.reset account.end-sessions
+	factor.totp factor.passkey factor.certificate factor.remove custodian.put signing.add backup.code backup.cards backup.card backup.card-gone`)
+
+// wantTokenPermissions tries every command with tokens of an account that has all roles. Each token may do what an account with only
+// its roles may, except for what people do in person.
+func wantTokenPermissions(t *testing.T, base *State, commands map[string]Command) {
+	t.Helper()
+	var all []RoleGrant
+	for _, role := range Roles() {
+		all = append(all, RoleGrant{Role: role})
+	}
+	base = unruled(t, base, person("owner", all...))
+	for i, r := range roleActors {
+		if r.roles == nil { // for a token, that means all
+			continue
+		}
+		name := fmt.Sprintf("role-%d", i)
+		base = unruled(t, base, step{"node1", as("owner"), testAPIToken("owner", name, r.roles...)})
+		for kind, cmd := range commands {
+			want := may(t, base, step{"node1", as(name), cmd})
+			if slices.Contains(inPerson, kind) || permission(cmd) == MayApprove {
+				want = "-"
+			}
+			if got := may(t, base, step{"node1", viaToken("owner", name), cmd}); got != want {
+				t.Errorf("%s with a token for %v: %s, want %s", kind, r.roles, got, want)
+			}
+		}
 	}
 }
 

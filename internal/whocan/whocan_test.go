@@ -340,3 +340,37 @@ func TestKeepsCodes(t *testing.T) {
 		says(t, KeepsCodes(app, after), c.want)
 	}
 }
+
+// Only those API tokens are named that reach the key now.
+func TestAPITokens(t *testing.T) {
+	s := world(1)
+	token := func(name string, days int, roles ...cluster.RoleGrant) cluster.APIToken {
+		return cluster.APIToken{ID: name + ".00000000", Hash: "hash-of-secret", Roles: roles, Expires: now.AddDate(0, 0, days)}
+	}
+	edit(s.Accounts, "sofie", func(a *cluster.Account) { a.APITokens = []cluster.APIToken{token("admin", 1)} })
+	edit(s.Accounts, "carl", func(a *cluster.Account) {
+		a.APITokens = []cluster.APIToken{token("deploy", 1), token("expired", 0), token("lost-role", 1, cluster.RoleGrant{Role: cluster.SecurityOfficer}),
+			token("elsewhere", 1, cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"tls"}})}
+	})
+	answer := func() string {
+		b, err := json.Marshal(Moment{State: s, Now: now}.Key("ca", root))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(b)
+	}
+	got := answer()
+	for text, want := range map[string]bool{
+		"With an API token, as crypto officer: deploy.00000000 (of carl, until 2030-01-02)":   true,
+		"With an API token, as security officer: admin.00000000 (of sofie, until 2030-01-02)": true,
+		"expired.": false, "lost-role.": false, "elsewhere.": false, "hash-of-secret": false,
+	} {
+		if strings.Contains(got, text) != want {
+			t.Errorf("the answer has %q: %t, want %t\n%s", text, !want, want, got)
+		}
+	}
+	edit(s.Slots, "ca", func(slot *cluster.Slot) { slot.Partition.Accounts = cluster.NoAccounts })
+	if got := answer(); strings.Contains(got, "deploy.") {
+		t.Errorf("the slot does not admit carl, but his token is named:\n%s", got)
+	}
+}
