@@ -98,7 +98,7 @@ func (s *State) Votes(a Approval) (has, needs int) {
 // MayDecide tells whether an actor could approve or reject a request now: nil means yes.
 func (s *State) MayDecide(a Approval, actor Actor) error { return s.mayDecide(a, actor) }
 
-// AskedBy tells whether the actor at node is who asked for an approval.
+// AskedBy tells whether the actor at node is who asked for an approval, or the owner of the API token that asked.
 func (s *State) AskedBy(a Approval, actor Actor, node string) bool {
 	return s.sameAsker(a, actor, node)
 }

@@ -62,7 +62,7 @@ func objectWords(object string) string {
 type auditFilter struct {
 	Result string // one of the cluster's results
 	Text   string // somewhere in the row, in any case
-	Who    string // name of an actor
+	Who    string // name of an actor, or ID of an API token
 	Node   string
 	Act    string
 	Alerts bool // only those that somebody should look at
@@ -110,7 +110,7 @@ func dayOf(t time.Time) string {
 
 func (f auditFilter) wants(r auditRow) bool {
 	switch {
-	case f.Result != "" && r.Result != f.Result, f.Who != "" && r.Actor.Name != f.Who, f.Node != "" && r.Node != f.Node,
+	case f.Result != "" && r.Result != f.Result, f.Who != "" && r.Actor.Name != f.Who && r.Actor.Token != f.Who, f.Node != "" && r.Node != f.Node,
 		f.Act != "" && r.Act != f.Act, f.Alerts && r.Alert == "",
 		!f.Since.IsZero() && r.Time.Before(f.Since), !f.Until.IsZero() && r.Time.After(f.Until):
 		return false
@@ -207,6 +207,9 @@ func auditChoices(s *cluster.State) (people, nodes, acts []string) {
 	who, where, what := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, e := range s.Audit {
 		who[e.Actor.Name], where[e.Node], what[e.Act] = true, true, true
+		if e.Actor.Token != "" {
+			who[e.Actor.Token] = true
+		}
 	}
 	acts = slices.SortedFunc(maps.Keys(what), func(a, b string) int {
 		return cmp.Or(cmp.Compare(words.ActWord(a), words.ActWord(b)), cmp.Compare(a, b))

@@ -45,7 +45,7 @@ func (a *app) auditCommand() *cobra.Command {
 		}),
 	}
 	for name, usage := range map[string]string{
-		"text": "only entries with this `text`", "who": "only entries by the person or node with this `name`", "node": "only entries of this `node`", "act": "only this `action`, as in the list",
+		"text": "only entries with this `text`", "who": "only entries by the person, node or API token with this `name` or ID", "node": "only entries of this `node`", "act": "only this `action`, as in the list",
 		"result": "only with this `result`: started, done, refused or failed", "since": "only since this `day` or RFC 3339 time (UTC)", "until": "only until this `day` or RFC 3339 time (UTC)",
 	} {
 		filter[name] = c.Flags().String(name, "", usage)

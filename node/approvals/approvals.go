@@ -59,6 +59,7 @@ type View struct {
 
 	Repeats   bool `json:"repeats"`    // the asker does it again once it is approved
 	Mine      bool `json:"mine"`       // asked for by who looks
+	Owned     bool `json:"-"`          // Mine, or asked for by one of their API tokens: they may withdraw it, but only the token can repeat it
 	Voted     bool `json:"voted"`      // approved by who looks
 	MayDecide bool `json:"may_decide"` // who looks can approve or reject it now
 	MayReject bool `json:"may_reject"` // who looks can reject it, even if it is outdated
@@ -122,7 +123,8 @@ func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node s
 func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
 	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: exactly(a), Node: a.Node, Asker: a.Asker,
 		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: a.Result, Repeats: a.Repeats(),
-		Mine: s.AskedBy(a, actor, node)}
+		Owned: s.AskedBy(a, actor, node)}
+	v.Mine = v.Owned && a.Asker.Token == actor.Token
 	if v.Repeats { // what it is stands in its lines, and its keys
 		v.Exactly = ""
 	}

@@ -77,6 +77,8 @@ func beyondAccess(a cluster.Approval) []string {
 		return []string{"The requester knows the temporary password, and could log in with all rights of the account."}
 	case "factor.certificate", "factor.passkey":
 		return []string{"Anyone who has this credential can log in with all rights of the account."}
+	case "api-token.create":
+		return []string{"Anyone who has the secret of this token can use its roles until it expires, without logging in. It cannot approve, or manage credentials."}
 	case "invite.add":
 		return []string{"Root on the new node has the rights of both kinds of officer on its command line."}
 	}

@@ -310,6 +310,14 @@ action(type="omfile" file=%[5]q template="line")
 	nodetest.Eventually(t, "the queue is empty", func() bool { n, _ := y.queue.waiting(); return n == 0 })
 }
 
+func TestSyslogNamesAPIToken(t *testing.T) {
+	e := cluster.Entry{Seq: 1, Time: trailEpoch, Node: "node1", Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "key.create", Result: cluster.Done}
+	text, err := syslogMessage(e, "c1", SyslogFacilities["local0"])
+	if err != nil || !strings.Contains(text, `apiToken="ci.abcdefgh"`) || !strings.Contains(text, "account/anna with API token ci.abcdefgh: key.create") {
+		t.Errorf("message %q, error %v", text, err)
+	}
+}
+
 func TestSyslogMessage(t *testing.T) {
 	e := cluster.Entry{Seq: 7, Time: trailEpoch.Add(123456789), Node: "node1", Actor: cluster.Actor{Kind: cluster.ByConsole, Name: `ro"ot`}, Act: strings.Repeat("long.act", 8),
 		Object: `slot/a]b\c`, Result: cluster.Done, Detail: "Grüße", Hash: strings.Repeat("ab", 32), ActID: "x"}

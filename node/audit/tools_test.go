@@ -32,6 +32,7 @@ func TestAuditByPublicTools(t *testing.T) {
 	w.state.Audit[1].Detail = ""
 	w.state.Audit[0].Reason, w.state.Audit[0].Values = "no-trust", "node1\tnode2"
 	w.state.Audit[3].Reason = "totp-used"
+	w.state.Audit[0].Actor.Token, w.state.Audit[1].Actor.Token = "ci.abcdefgh", "ci.abcdefgh"
 	w.chain()
 	w.state.Checkpoints = nil
 	w.sign(t, "node2", 4)

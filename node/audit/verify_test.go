@@ -394,6 +394,22 @@ func TestBetween(t *testing.T) {
 	}
 }
 
+// The chain covers the API token of an entry, so it can be neither replaced nor left out.
+func TestVerifyAuditAPITokens(t *testing.T) {
+	w := newSignedTrail(t, 4)
+	w.state.Audit[2].Actor.Token = "ci.abcdefgh"
+	w.chain()
+	if good := w.export(t); !verify(t, good, w.poc).Intact() || !strings.Contains(good[0], formatTokens) {
+		t.Errorf("a good file with the header %s: %+v", good[0], verify(t, good, w.poc))
+	}
+	for _, token := range []string{"ci.00000000", ""} {
+		w.state.Audit[2].Actor.Token = token
+		if v := verify(t, w.export(t), w.poc); v.Intact() || !strings.Contains(v.Findings[0], "was changed") {
+			t.Errorf("with the token %q: %q", token, v.Findings)
+		}
+	}
+}
+
 // TestVerifyAuditReasons: what is proved of a refusal are its code and its values. A file of a later version, with codes and
 // words that this program does not know, is verified like any other.
 func TestVerifyAuditReasons(t *testing.T) {
