@@ -193,6 +193,7 @@ func guideStolen(s *situation.Situation, v *goneView) {
 	}
 	v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, and people who are logged in on it cannot change anything.",
 		"No node accepts packages from it, and its receiver keys are removed.", packages, invites,
+		"All API tokens are revoked, because their secrets may have been seen on " + v.Node + ".",
 		"Its identity keys and tokens are blocked, whatever name they use.", "Codes of its tokens that custodians share can no longer be used.",
 		"The list of its keys is kept until each key is marked as resolved."}
 	codes, known := storedCodes[v.Protector]

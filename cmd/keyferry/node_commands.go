@@ -360,8 +360,8 @@ If custodians share codes of its tokens, first end shared mode there. --give-up 
 anyway: nobody can ever open those tokens again, and the keys in them are lost.
 
 Use --stolen if the node is compromised. Its identity keys and tokens can never join again.
-Packages from it and for it, and all open invitations, are withdrawn. "keyferry cluster stolen"
-lists the keys that it had, until you have dealt with them. This cannot be undone.`,
+Packages from it and for it, and all open invitations, are withdrawn. All API tokens are revoked.
+"keyferry cluster stolen" lists the keys that it had, until you have dealt with them. This cannot be undone.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			path := "/cluster/nodes/" + segment(args[0])
