@@ -88,6 +88,7 @@ on the terminal or read from standard input, one per line.`,
 	)
 	group(root, "people",
 		a.peopleCommand(),
+		a.tokensCommand(),
 		a.approvalsCommand(),
 		a.policiesCommand(),
 	)

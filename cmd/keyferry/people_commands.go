@@ -33,7 +33,7 @@ crypto-officer and crypto-user can be limited to some slots: crypto-user=payment
 		a.personAdd(), a.personRoles(),
 		a.personSet("disable", "Disable an account, and end its sessions", map[string]any{"disabled": true}),
 		a.personSet("enable", "Enable an account again", map[string]any{"disabled": false}),
-		a.personPassword(), a.personRemove(), a.personSessions(), a.personUnlock(), a.personFactors(), a.personCertificate())
+		a.personPassword(), a.personChangePassword(), a.personRemove(), a.personSessions(), a.personUnlock(), a.personFactors(), a.personCertificate())
 	return c
 }
 

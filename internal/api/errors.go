@@ -34,6 +34,9 @@ const (
 	Internal        Code = "internal"        // An unexpected error. The message has a reference to the node's log.
 )
 
+// NeedsOneTimePassword is the error code of a login with a correct password that also needs a one-time password.
+const NeedsOneTimePassword Code = "needs_one_time_password"
+
 // Error codes that only signing clients get.
 const (
 	NoCredential  Code = "no_credential"  // The request has neither an access token nor a client certificate.

@@ -63,6 +63,7 @@ func allRoutes() []route {
 	return slices.Concat(
 		jobRoutes(),
 		signRoutes(),
+		tokenRoutes(),
 
 		// Nodes and people.
 		statusRoutes(),

@@ -1,0 +1,242 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) tokensCommand() *cobra.Command {
+	list := func(c *cobra.Command, _ []string) error {
+		tokens, err := api.ListTokens.Call(c.Context(), a.client(), api.Page{})
+		return a.show(tokens, err, func(row func(...any)) {
+			row("ID", "ACCOUNT", "ROLES", "CREATED", "VALID UNTIL")
+			for _, t := range tokens {
+				row(t.ID, t.Account, rolesText(t.Current), ago(t.Created), tokenExpiry(t))
+			}
+		})
+	}
+	c := a.dataFlag(&cobra.Command{
+		Use:   "tokens",
+		Short: "List API tokens; create and revoke them",
+		Long: `An API token lets a program act for an account, on any node, over HTTPS. It has at most the
+roles of that account. For the tokens of an HSM, see "keyferry slots".`,
+		Args: cobra.NoArgs,
+		RunE: list,
+	})
+	c.AddCommand(
+		a.dataFlag(&cobra.Command{Use: "list", Short: "List the API tokens that you may revoke", Args: cobra.NoArgs, RunE: list}),
+		a.tokenCreate(), a.tokenRevoke(), a.tokenWhoami())
+	return c
+}
+
+func tokenExpiry(t authn.Token) string {
+	text := t.Expires.UTC().Format("2006-01-02 15:04 UTC")
+	if t.Expired {
+		return text + " (expired)"
+	}
+	return text
+}
+
+func (a *app) tokenCreate() *cobra.Command {
+	var q api.CreateTokenRequest
+	var roles []string
+	var file string
+	c := a.dataFlag(&cobra.Command{
+		Use:   "create NAME --account ACCOUNT [--role ROLE] [--file FILE]",
+		Short: "Log in to an account and create an API token; prints its secret once",
+		Long: `Create an API token. This works only on a node. It asks for the account's password and, if the
+account has them, a one-time password. To log in with a passkey or certificate, use WebConf.
+
+The secret is printed once, alone on standard output, or written to --file. If a policy requires
+approval, the command fails after that, and the secret works once the request is approved.`,
+		Example: `  keyferry tokens create ansible --account alice --role crypto-officer=payments --file ansible.token`,
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			q.Name = args[0]
+			if q.Roles, err = parseRoles(roles); err != nil {
+				return err
+			}
+			if q.Days < 1 || q.Days > authn.MaxTokenDays {
+				return fmt.Errorf("--days must be from 1 to %d", authn.MaxTokenDays)
+			}
+			if a.format != "table" && a.format != "json" { // now, or the secret would be lost
+				return fmt.Errorf("-o must be table or json, not %q", a.format)
+			}
+			made, err := a.createToken(c.Context(), q, file)
+			if err != nil {
+				return err
+			}
+			return a.showNewToken(made)
+		},
+	})
+	f := c.Flags()
+	f.StringVar(&q.Account, "account", "", "`name` of the account that the token acts for")
+	f.StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated (default: all roles of the account)")
+	f.IntVar(&q.Days, "days", authn.DefaultTokenDays, "how many `days` it is valid")
+	f.StringVar(&file, "file", "", "write the secret to this `file`, which must not exist")
+	c.MarkFlagRequired("account")
+	return c
+}
+
+// createToken logs in and creates a token. If path is not empty, the secret goes there instead of into the result.
+func (a *app) createToken(ctx context.Context, q api.CreateTokenRequest, path string) (made api.CreateTokenResponse, err error) {
+	if q.Password, err = a.secretText("Password of " + q.Account); err != nil {
+		return made, err
+	}
+	create := func() error {
+		return a.withOneTimePassword(&q.Credentials, func() (err error) {
+			made, err = api.CreateToken.Call(ctx, a.client(), q)
+			return err
+		})
+	}
+	if path == "" {
+		err = create()
+		return made, err
+	}
+	// The file is created first, so that there is no token whose secret has nowhere to go.
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return made, fmt.Errorf("no token was created: %w", err)
+	}
+	if err := create(); err != nil {
+		return made, errors.Join(err, file.Close(), os.Remove(path))
+	}
+	_, err = fmt.Fprintln(file, made.Secret)
+	if err := errors.Join(err, file.Close()); err != nil {
+		os.Remove(path)
+		return made, fmt.Errorf("the secret was not saved: %w. Revoke the token %s and create another", err, made.ID)
+	}
+	made.Secret = ""
+	return made, nil
+}
+
+func (a *app) showNewToken(made api.CreateTokenResponse) error {
+	err := a.print(made, func(row func(...any)) {
+		if made.Secret != "" {
+			row(made.Secret)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if made.Waits != "" { // not done yet, so no success
+		return errors.New(made.Waits)
+	}
+	_, err = fmt.Fprintf(a.err, "Created the API token %s with the roles %s, valid until %s.\n",
+		made.ID, printable(rolesText(made.Current)), tokenExpiry(made.Token))
+	return err
+}
+
+func (a *app) secretText(prompt string) (string, error) {
+	s, err := a.secrets(prompt)
+	if err != nil {
+		return "", err
+	}
+	return string(s[0]), nil
+}
+
+// withOneTimePassword calls send. If the account needs a one-time password, it asks for one and calls send again.
+func (a *app) withOneTimePassword(login *api.Credentials, send func() error) error {
+	err := send()
+	if api.CodeOf(err) != api.NeedsOneTimePassword {
+		return err
+	}
+	if login.OneTimePassword, err = a.secretText("One-time password of " + login.Account); err != nil {
+		return err
+	}
+	return send()
+}
+
+func (a *app) tokenRevoke() *cobra.Command {
+	return &cobra.Command{
+		Use:   "revoke ID",
+		Short: "Revoke an API token on all nodes",
+		Long:  `Revoke an API token on all nodes. Its name is enough if only one token has it.`,
+		Args:  cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			id, err := a.tokenID(c.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			t, err := api.RevokeToken.Call(c.Context(), a.client(), api.RevokeTokenRequest{ID: id})
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(a.err, "Revoked the API token %s of %s.\n", t.ID, t.Account)
+			return err
+		},
+	}
+}
+
+// tokenID returns the ID of the token with the given name. Any other text is returned as it is.
+func (a *app) tokenID(ctx context.Context, name string) (string, error) {
+	tokens, err := api.ListTokens.Call(ctx, a.client(), api.Page{})
+	if err != nil {
+		return "", err
+	}
+	id, owners := name, []string{}
+	for _, t := range tokens {
+		if t.Name == name {
+			id, owners = t.ID, append(owners, t.ID+" of "+t.Account)
+		}
+	}
+	if len(owners) > 1 {
+		return "", fmt.Errorf("several API tokens have this name, so give the ID: %s", strings.Join(owners, ", "))
+	}
+	return id, nil
+}
+
+func (a *app) tokenWhoami() *cobra.Command {
+	return a.dataFlag(&cobra.Command{
+		Use:   "whoami",
+		Short: "Show the account, roles and expiry of the API token in use",
+		Args:  cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			caller, err := api.GetCaller.Call(c.Context(), a.client(), api.None{})
+			return a.show(caller, err, func(row func(...any)) {
+				if t := caller.Token; t != nil {
+					row("Account", caller.Name)
+					row("API token", t.ID)
+					row("Roles", rolesText(t.Current))
+					row("Valid until", tokenExpiry(*t))
+				} else {
+					row("User", caller.Name+", at the node's console")
+				}
+				row("Node", caller.Node)
+			})
+		},
+	})
+}
+
+func (a *app) personChangePassword() *cobra.Command {
+	return &cobra.Command{
+		Use:   "change-password NAME",
+		Short: "Log in to an account and change its password, also a temporary one",
+		Long: `Change the password of an account without a browser. This works only on a node. It asks for the
+current password, the new one and, if the account has them, a one-time password. The account's
+sessions end; its API tokens stay valid.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			q := api.ChangePasswordRequest{Credentials: api.Credentials{Account: args[0]}}
+			if q.Password, err = a.secretText("Current password of " + q.Account); err != nil {
+				return err
+			}
+			password, err := a.newSecret("New password")
+			if err != nil {
+				return err
+			}
+			q.NewPassword = string(password)
+			return a.withOneTimePassword(&q.Credentials, func() error {
+				_, err := api.ChangePassword.Call(c.Context(), a.client(), q)
+				return err
+			})
+		},
+	}
+}

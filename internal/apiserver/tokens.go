@@ -1,0 +1,104 @@
+package apiserver
+
+import (
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node/people"
+)
+
+func tokenRoutes() []route {
+	logins := socketLogins{failures: authn.NewThrottle()}
+	return []route{
+		handle(api.GetCaller, getCaller),
+		handle(api.ListTokens, listTokens),
+		handle(api.CreateToken, logins.createToken),
+		handle(api.RevokeToken, revokeToken),
+		handle(api.ChangePassword, logins.changePassword),
+	}
+}
+
+func (c *call) visibleTokens() []authn.Token {
+	return authn.ListTokens(c.m.State(), c.actor, c.m.Name(), time.Now())
+}
+
+func getCaller(c *call, _ api.None) (api.Caller, error) {
+	caller := api.Caller{Kind: c.actor.Kind, Name: c.actor.Name, Node: c.m.Name()}
+	for _, t := range c.visibleTokens() {
+		if t.ID == c.actor.Token {
+			caller.Token = &t
+		}
+	}
+	return caller, nil
+}
+
+func listTokens(c *call, p api.Page) ([]authn.Token, error) {
+	return paginate(c, p, c.visibleTokens(), func(t authn.Token) string { return t.ID })
+}
+
+func revokeToken(c *call, q api.RevokeTokenRequest) (authn.Token, error) {
+	return authn.RevokeToken(c.ctx, c.m.Cluster, c.actor, c.m.Name(), q.ID, time.Now())
+}
+
+// socketLogins serves the operations for which a person logs in on the Unix socket.
+type socketLogins struct {
+	// failures has one allowance for the whole socket. Successful logins are not counted, so that
+	// a script can set up many accounts.
+	failures *authn.Throttle
+}
+
+const socketAddress = "" // a Throttle counts everything that is not an IP address together
+
+var errOneTimePassword = httperr.New(http.StatusUnauthorized, api.NeedsOneTimePassword, "this account also needs a one-time password")
+
+// logIn checks all factors of a password login, which locks the account and is recorded as in the console.
+func (l socketLogins) logIn(c *call, q api.Credentials) (cluster.Actor, error) {
+	if l.failures.Exceeded(socketAddress) {
+		return cluster.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
+	}
+	login, err := c.m.Accounts.Login(c.ctx, q.Account, q.Password, "the node's console, user "+c.actor.Name)
+	if err == nil && login.NeedsCode() {
+		if q.OneTimePassword == "" {
+			return cluster.Actor{}, errOneTimePassword
+		}
+		err = c.m.Accounts.Code(c.ctx, login, q.OneTimePassword)
+	}
+	if errors.Is(err, people.ErrLogin) || errors.Is(err, people.ErrCode) {
+		l.failures.Allow(socketAddress)
+	}
+	if err != nil {
+		return cluster.Actor{}, err
+	}
+	return login.Actor(), nil
+}
+
+func (l socketLogins) createToken(c *call, q api.CreateTokenRequest) (api.CreateTokenResponse, error) {
+	var r api.CreateTokenResponse
+	person, err := l.logIn(c, q.Credentials)
+	if err != nil {
+		return r, err
+	}
+	if c.m.State().Accounts[person.Name].MustChange {
+		return r, httperr.New(http.StatusForbidden, api.Denied,
+			`the password of %s is temporary: change it first, in the console or with "keyferry people change-password %[1]s"`, person.Name)
+	}
+	r.Token, r.Secret, err = authn.CreateToken(c.ctx, c.m.Cluster, person, q.TokenRequest, time.Now())
+	r.Pending, err = pending(err)
+	return r, err
+}
+
+func (l socketLogins) changePassword(c *call, q api.ChangePasswordRequest) (api.None, error) {
+	if err := people.CheckPassword(q.NewPassword); err != nil { // before a one-time password is used up
+		return api.None{}, httperr.Invalid("%w", err)
+	}
+	person, err := l.logIn(c, q.Credentials)
+	if err != nil {
+		return api.None{}, err
+	}
+	return api.None{}, c.m.Accounts.ChangePassword(c.ctx, person, q.Password, q.NewPassword)
+}
