@@ -2,27 +2,12 @@ package webconf
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/whocan"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
-
-// whoCan answers who can use keys in a situation.
-func whoCan(s *situation.Situation) whocan.Moment {
-	return whocan.Moment{State: s.State, Now: s.Now, Offline: s.Silent()}
-}
-
-func apiSlotAccess(c *call) (whocan.Answer, error) {
-	s, label := c.look(), c.Param("label")
-	if _, known := s.State.Slots[label]; !known && len(c.m.Slots.Removed(label)) == 0 {
-		return whocan.Answer{}, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", label)}
-	}
-	return whoCan(s).Slot(label), nil
-}
 
 // apiKeyAccess also answers for a key that is only in escrow or on removed tokens.
 func apiKeyAccess(c *call) (whocan.Answer, error) {
@@ -39,5 +24,5 @@ func apiKeyAccess(c *call) (whocan.Answer, error) {
 	if err != nil {
 		return whocan.Answer{}, err
 	}
-	return whoCan(s).Key(slot, fp), nil
+	return s.WhoCan().Key(slot, fp), nil
 }

@@ -121,7 +121,7 @@ func newActivateView(v *situation.Situation, account string) activateView {
 		}
 	}
 	for _, name := range v.Names() {
-		for _, n := range needsOf(v, name) {
+		for _, n := range v.NeedsOf(name) {
 			if n.Purpose != acts.ForOpening {
 				a.Requests = append(a.Requests, askedFor{name, n})
 			}
@@ -162,19 +162,8 @@ func seatIn(v *situation.Situation, label, name string) cluster.Seat {
 	return seat
 }
 
-// needs is what a node waits for from custodians.
-func needsOf(v *situation.Situation, name string) []acts.ShareNeed {
-	if name == v.Node {
-		return v.Needs
-	}
-	if !v.Seen[name].Answers {
-		return nil
-	}
-	return v.Seen[name].Health.Needs
-}
-
 func needOf(v *situation.Situation, name, label, purpose string) acts.ShareNeed {
-	for _, n := range needsOf(v, name) {
+	for _, n := range v.NeedsOf(name) {
 		if n.Slot == label && n.Purpose == purpose {
 			return n
 		}

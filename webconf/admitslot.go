@@ -20,12 +20,6 @@ func admitSlot(c *call) error {
 	}, always(""))
 }
 
-func apiAdmitSlot(c *call, q struct {
-	Node string `json:"node"`
-}) (cluster.Seat, error) {
-	return c.m.Slots.Admit(c.Request().Context(), c.actor, c.Param("label"), q.Node)
-}
-
 // guestWords say why a token waits.
 func guestWords(g slots.Guest) string {
 	code := "people enter its code there"

@@ -322,7 +322,7 @@ func apiAppsTest(t *testing.T, s *socket) {
 	}
 	app.Delivery = cluster.Delivery{Kind: cluster.DeliverFile, Owner: "nobody"}
 	s.ask(put, "/applications/ejbca", app, http.StatusOK, &got)
-	var state applicationState
+	var state api.GetApplicationResponse
 	s.ask(get, "/applications/ejbca", nil, http.StatusOK, &state)
 	if state.Delivery.Mode != cluster.ModeOwner || len(state.Files) != 1 || state.Files[0].Problem == "" || !state.Runs["node1"].OK {
 		t.Errorf("state of the application: %+v", state)

@@ -1,51 +1,9 @@
 package webconf
 
 import (
-	"cmp"
-
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/keysync"
 )
-
-// apiSync answers with how the keys of a slot travel.
-func apiSync(c *call) (keysync.SlotSync, error) { return c.m.Sync.Policy(c.Param("label")) }
-
-// apiSetSync changes what the body names of a slot's policy, and leaves the rest. With dry_run it answers with what
-// would become of the keys, and changes nothing.
-func apiSetSync(c *call, now keysync.SlotSync, q struct {
-	Mode    *string   `json:"mode"`
-	Nodes   *[]string `json:"nodes"`
-	Types   *[]string `json:"types"`
-	Most    *int      `json:"most"`
-	Seal    *bool     `json:"seal"`
-	Backup  *bool     `json:"backup_first"`
-	Ready   *int      `json:"ready"`
-	Data    *bool     `json:"data"`
-	Certs   *bool     `json:"certificates"`
-	After   *int      `json:"deletions_after"` // seconds; 0: deletions stay
-	Version *uint64   `json:"version"`         // that the author saw; without it, the one there is now
-	DryRun  bool      `json:"dry_run"`
-}) (any, error) {
-	label, p := c.Param("label"), now.SyncPolicy
-	set(&p.Mode, q.Mode)
-	set(&p.Nodes, q.Nodes)
-	set(&p.Types, q.Types)
-	set(&p.Most, q.Most)
-	set(&p.Seal, q.Seal)
-	p.BackupFirst = p.BackupFirst && p.Seal
-	set(&p.BackupFirst, q.Backup)
-	set(&p.Ready, q.Ready)
-	set(&p.Data, q.Data)
-	set(&p.Certificates, q.Certs)
-	set(&p.Deletions, q.After)
-	if q.DryRun {
-		return c.m.Sync.Foresee(label, p)
-	}
-	if err := c.m.Sync.SetPolicy(c.Request().Context(), c.actor, label, p, cmp.Or(q.Version, &now.Version)); err != nil {
-		return nil, err
-	}
-	return apiSync(c)
-}
 
 // set changes what was named.
 func set[T any](field, named *T) {

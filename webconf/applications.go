@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
@@ -25,7 +26,7 @@ type applicationsView struct {
 type applicationRow struct {
 	cluster.App
 	Here bool // it runs on this node
-	Runs []runRow
+	Runs []situation.AppState
 }
 
 // CanRestart tells whether this node can restart it.
@@ -34,36 +35,8 @@ func (a applicationRow) CanRestart() bool { return a.Here && a.Restart.Kind != c
 // Pattern matches the name and nothing else, for browsers. Names are letters, digits and hyphens.
 func (a applicationRow) Pattern() string { return a.Name }
 
-// A runRow is how an application stands on a node, with its last restart there.
-type runRow struct {
-	Node  string
-	Waits string    // what it waits for before it is restarted
-	Again time.Time // when it is tried again; of this node only
-
-	Hold       apps.Hold // why a restart that is due is postponed
-	Restarting bool      // the node has the turn
-	cluster.Run
-}
-
 func newApplicationRow(v *situation.Situation, a cluster.App) applicationRow {
-	r := applicationRow{App: a, Here: a.On(v.Node)}
-	for _, name := range v.Names() {
-		run, ran := a.Runs[name]
-		if !a.On(name) && !ran {
-			continue
-		}
-		row := runRow{Node: name, Run: run, Hold: v.AppHolds[a.Name][name], Restarting: a.HasTurn(name, v.Now)}
-		if a.On(name) && a.Restart.Kind != cluster.RestartNone {
-			row.Waits = apps.AppWaits(v.State, a.Name, name)
-		}
-		if name == v.Node { // known better here than by the cluster
-			if row.Waits = v.AppWaits[a.Name]; row.Waits == "" {
-				row.Again = v.AppAgain[a.Name]
-			}
-		}
-		r.Runs = append(r.Runs, row)
-	}
-	return r
+	return applicationRow{App: a, Here: a.On(v.Node), Runs: v.AppStates(a)}
 }
 
 func applicationsPage(c *call) error {
@@ -106,17 +79,8 @@ func formOf(a cluster.App) *form {
 	return f
 }
 
-func (c *call) application() (cluster.App, error) {
-	name := c.Param("name")
-	a, ok := c.m.State().Apps[name]
-	if !ok {
-		return a, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no application %q", name)}
-	}
-	return a, nil
-}
-
 func applicationPage(c *call) error {
-	a, err := c.application()
+	a, err := c.m.Apps.Get(c.Param("name"))
 	if err != nil {
 		return err
 	}
@@ -194,7 +158,7 @@ func newApplication(c *call) error {
 }
 
 func changeApplication(c *call) error {
-	old, err := c.application()
+	old, err := c.m.Apps.Get(c.Param("name"))
 	if err != nil {
 		return err
 	}
@@ -216,7 +180,7 @@ func putApplication(c *call, a cluster.App, old *cluster.App, f *form, replaces 
 			return c.done(paths.Application(a.Name), fmt.Sprintf("Application %s has been saved.", a.Name))
 		}
 		if f.outdated(err) && old != nil {
-			now, err := c.application()
+			now, err := c.m.Apps.Get(c.Param("name"))
 			if err != nil {
 				return err
 			}
@@ -239,7 +203,7 @@ func (c *call) warnOfCodes(before, after cluster.App) {
 
 // removeApplication wants the name typed, so that nobody removes the wrong one.
 func removeApplication(c *call) error {
-	a, err := c.application()
+	a, err := c.m.Apps.Get(c.Param("name"))
 	if err != nil {
 		return err
 	}
@@ -253,11 +217,8 @@ func removeApplication(c *call) error {
 	})
 }
 
-// restartTime is longer than package node lets a restart take: a rollout in Kubernetes takes minutes.
-const restartTime = 6 * time.Minute
-
 func restartApplication(c *call) error {
-	a, err := c.application()
+	a, err := c.m.Apps.Get(c.Param("name"))
 	if err != nil {
 		return err
 	}
@@ -269,7 +230,7 @@ func restartApplication(c *call) error {
 		}
 		return c.again(f, "", err, func(c *call, f *form) error { return showApplication(c, &a, f) })
 	}
-	c.patience(restartTime)
+	c.patience(httpserve.RestartTimeout)
 	r, err := c.m.Apps.Restart(c.Request().Context(), c.actor, a.Name)
 	if now, ok := c.m.State().Apps[a.Name]; ok {
 		a = now // with what came of it
@@ -291,7 +252,7 @@ func restartApplication(c *call) error {
 }
 
 // runMark is how an application stands on a node.
-func runMark(r runRow) words.Mark {
+func runMark(r situation.AppState) words.Mark {
 	switch {
 	case r.Restarting:
 		return words.Mark{Tone: "warn", Icon: "wait", Word: "Restarting"}

@@ -54,19 +54,3 @@ func setRotation(c *call) error {
 		return done, c.m.Slots.SetRotation(ctx, c.actor, label, days)
 	}, always("days"))
 }
-
-func apiRotateCode(c *call, _ struct{}) (slots.View, error) {
-	return c.slotNow(c.m.Slots.Rotate(c.Request().Context(), c.actor, c.Param("label")))
-}
-
-func apiTryCode(c *call, _ struct{}) (slots.View, error) {
-	return c.slotNow(c.m.Slots.TryCode(c.Request().Context(), c.actor, c.Param("label")))
-}
-
-// apiSetRotation answers with the schedule alone: the slot may be on other nodes only.
-func apiSetRotation(c *call, q struct {
-	Days int `json:"days"`
-}) (map[string]any, error) {
-	label := c.Param("label")
-	return map[string]any{"slot": label, "rotate_every": q.Days}, c.m.Slots.SetRotation(c.Request().Context(), c.actor, label, q.Days)
-}

@@ -105,7 +105,7 @@ func newCustodiansView(s *situation.Situation, label string, f *form) (custodian
 		}
 	}
 	for _, name := range s.Names() {
-		for _, n := range needsOf(s, name) {
+		for _, n := range s.NeedsOf(name) {
 			if n.Slot == label && n.Purpose != acts.ForOpening {
 				v.Requests = append(v.Requests, askedFor{name, n})
 			}

@@ -160,7 +160,7 @@ func showEscrowed(c *call, f *form) error {
 		}
 		return strings.Compare(a, b)
 	})
-	v.Access = whoCan(c.look()).Key(v.Slot, v.Fingerprint)
+	v.Access = c.look().WhoCan().Key(v.Slot, v.Fingerprint)
 	return c.show(newEscrowedPage(v, f))
 }
 

@@ -1,9 +1,6 @@
 package webconf
 
 import (
-	"slices"
-
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -61,18 +58,6 @@ func restartPage(c *call) error {
 	return c.show(page{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: newRestartView(c.look())})
 }
 
-// apiForecast answers for all nodes, or for one.
-func apiForecast(c *call) ([]coverage.Forecast, error) {
-	list := c.m.Forecasts()
-	if name := c.QueryParam("node"); name != "" {
-		list = slices.DeleteFunc(list, func(f coverage.Forecast) bool { return f.Node != name })
-		if len(list) == 0 {
-			return nil, &cluster.Error{Code: cluster.NotFound, Message: "the cluster has no node with this name"}
-		}
-	}
-	return whole(list), nil
-}
-
 type custodyView struct {
 	Seats []custody.HeldCode
 	Nodes []custodyNode
@@ -92,5 +77,3 @@ func newCustodyView(v *situation.Situation) custodyView {
 func custodyPage(c *call) error {
 	return c.show(page{Name: "custody", Title: "Who holds which code", Nav: "/custody", Data: newCustodyView(c.look())})
 }
-
-func apiCustody(c *call) ([]custody.HeldCode, error) { return custody.CustodyMap(c.m.State()), nil }

@@ -66,7 +66,7 @@ func showKey(c *call, f *form) error {
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	v := keyView{Key: newCoverageRow(s, d.KeyCoverage), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint), Tasks: s.TasksOf(d.Slot, d.Key.Fingerprint)}
 	v.BackedUp, v.Sealing = backedup.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
-	v.Access = whoCan(s).Key(d.Slot, d.Key.Fingerprint)
+	v.Access = s.WhoCan().Key(d.Slot, d.Key.Fingerprint)
 	for _, copy := range d.Copies {
 		v.Here = v.Here || copy.Node == s.Node
 		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == cluster.PrivateKey && s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != cluster.UseEscrow

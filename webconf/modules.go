@@ -4,15 +4,12 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/libraries"
 	"github.com/keyferry/keyferry/node/modules"
 )
-
-// moduleTime is how long a library may take until it works, or is given up.
-const moduleTime = time.Minute
 
 type modulesView struct {
 	Node      string
@@ -67,7 +64,7 @@ func registerModule(c *call) error {
 			}
 		}
 	}
-	c.patience(moduleTime)
+	c.patience(httpserve.ModuleTimeout)
 	m, err := c.m.Modules.Register(c.Request().Context(), c.actor, q)
 	if err != nil {
 		return c.again(f, "nickname", err, showNewModule)
@@ -104,7 +101,7 @@ func changeModule(c *call) error {
 		q.Disabled = &disabled
 		note = map[bool]string{true: "Module %s is disabled. Its slots are closed.", false: "Module %s is running again."}[disabled]
 	}
-	c.patience(moduleTime)
+	c.patience(httpserve.ModuleTimeout)
 	m, err := c.m.Modules.Change(c.Request().Context(), c.actor, c.Param("module"), q)
 	if err != nil {
 		return c.again(f, "nickname", err, showModule)
@@ -119,28 +116,4 @@ func removeModule(c *call) error {
 		return c.again(f, "", err, showModule)
 	}
 	return c.done("/hsm/modules", fmt.Sprintf("Module %s has been removed. The library is still installed.", name))
-}
-
-// modulesAnswer is what the API tells of the modules of this node.
-type modulesAnswer struct {
-	Modules   []modules.Entry     `json:"modules"`
-	Libraries []libraries.Library `json:"libraries"`
-}
-
-func apiModules(c *call) (modulesAnswer, error) {
-	return modulesAnswer{c.m.Modules.Entries(), whole(c.m.Node().Libraries())}, nil
-}
-
-func apiRegisterModule(c *call, q modules.NewEntry) (modules.Entry, error) {
-	c.patience(moduleTime)
-	return c.m.Modules.Register(c.Request().Context(), c.actor, q)
-}
-
-func apiChangeModule(c *call, q modules.Changes) (modules.Entry, error) {
-	c.patience(moduleTime)
-	return c.m.Modules.Change(c.Request().Context(), c.actor, c.Param("module"), q)
-}
-
-func apiRemoveModule(c *call) (nothing, error) {
-	return nothing{}, c.m.Modules.Remove(c.Request().Context(), c.actor, c.Param("module"))
 }

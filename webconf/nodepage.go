@@ -30,7 +30,7 @@ type nodeModule struct {
 
 type nodeApp struct {
 	App  cluster.App
-	Run  runRow
+	Run  situation.AppState
 	Mark words.Mark
 	Path string // on the console of the node, where it can be restarted
 }
@@ -72,13 +72,13 @@ func newNodeView(s *situation.Situation, name string, report hsms.Report, curren
 	}
 	for _, app := range slices.Sorted(maps.Keys(s.State.Apps)) {
 		row := newApplicationRow(s, s.State.Apps[app])
-		i := slices.IndexFunc(row.Runs, func(r runRow) bool { return r.Node == name })
+		i := slices.IndexFunc(row.Runs, func(r situation.AppState) bool { return r.Node == name })
 		if i < 0 || !row.On(name) {
 			continue
 		}
 		a := nodeApp{row.App, row.Runs[i], runMark(row.Runs[i]), s.PageOn(name, paths.Application(app))}
 		if !v.Seen.Answers {
-			a.Mark, a.Run = unknownMark, runRow{Node: name, Run: a.Run.Run}
+			a.Mark, a.Run = unknownMark, situation.AppState{Node: name, Run: a.Run.Run}
 		}
 		v.Apps = append(v.Apps, a)
 	}

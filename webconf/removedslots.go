@@ -96,14 +96,3 @@ func forgetSlot(c *call) error {
 		return c.done("/slots", fmt.Sprintf("The guards of the removed tokens of slot %s are forgotten.", label))
 	})
 }
-
-func apiForgetSlot(c *call, q struct {
-	Confirm bool `json:"confirm"` // it is known that tokens and keys can come back without their guards
-}) ([]slots.Removed, error) {
-	return c.m.Slots.Forget(c.Request().Context(), c.actor, c.Param("label"), q.Confirm)
-}
-
-// apiReturn says what comes back if a slot is created with the label, module and serial number in the query.
-func apiReturn(c *call) (slots.Return, error) {
-	return c.m.Slots.Return(c.Request().Context(), slots.NewSlot{Label: c.QueryParam("label"), Module: c.QueryParam("module"), Serial: c.QueryParam("serial")}), nil
-}

@@ -122,10 +122,8 @@ func resumeSigningClient(c *call) error {
 // An addedClient is a program that was registered, with its access token if it has one.
 type addedClient struct {
 	signing.Added
-	Waits string `json:"waits,omitempty"` // for whose approval; until then the token cannot be used
+	Waits string // for whose approval; until then the token cannot be used
 }
-
-func (a addedClient) status() int { return waitStatus(a.Waits) }
 
 // added answers with a program, also with one that waits for an approval: its token is shown now or never.
 func added(a signing.Added, err error) (addedClient, error) {

@@ -224,7 +224,7 @@ func newSlotView(s *situation.Situation, label string) (slotView, error) {
 		v.Newest = custodyWords(p) + ": " + words.And(p.Holders())
 	}
 	if known {
-		v.Access = whoCan(s).Slot(label)
+		v.Access = s.WhoCan().Slot(label)
 	}
 	v.Tasks = s.TasksOf(label, "")
 	v.Modes, v.Guests = modesOf(s, slot), slots.Guests(s.State, label)

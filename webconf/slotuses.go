@@ -133,45 +133,6 @@ func setUses(c *call) error {
 	return showSlot(c, label, f)
 }
 
-func apiPartition(c *call) (cluster.Partition, error) {
-	slot, there := c.m.State().Slots[c.Param("label")]
-	if !there {
-		return cluster.Partition{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no such slot in this cluster"}
-	}
-	p := slot.Partition
-	if p.Version == 0 {
-		p.Uses = slices.DeleteFunc(cluster.Uses(), func(use string) bool { return !p.Allows(use) })
-	}
-	p.Uses, p.Selected, p.Accounts = whole(p.Uses), whole(p.Selected), accountsOf(p)
-	return p, nil
-}
-
-// apiSetPartition changes what the body names, and leaves the rest.
-func apiSetPartition(c *call, now cluster.Partition, q struct {
-	Name     *string   `json:"name"`
-	Uses     *[]string `json:"uses"`
-	Accounts *string   `json:"accounts"` // all, selected or none
-	Selected *[]string `json:"selected"`
-	Version  *uint64   `json:"version"` // that the author saw; without it, the one there is now
-}) (cluster.Partition, error) {
-	set(&now.Name, q.Name)
-	set(&now.Uses, q.Uses)
-	set(&now.Accounts, q.Accounts)
-	set(&now.Selected, q.Selected)
-	if q.Version == nil {
-		q.Version = &now.Version
-	}
-	if now.Accounts != cluster.SelectedAccounts && q.Selected == nil {
-		now.Selected = nil
-	}
-	_, err := c.m.Slots.SetPartition(c.Request().Context(), c.actor,
-		&cluster.SetPartition{Slot: c.Param("label"), Name: now.Name, Uses: now.Uses, Accounts: now.Accounts, Selected: now.Selected, Replaces: q.Version})
-	if err != nil {
-		return now, err
-	}
-	return apiPartition(c)
-}
-
 // SlotTitle is what people call a slot, with its label, for lists and menus.
 func (f frame) SlotTitle(label string) string {
 	if f.state == nil || f.state.Slots[label].Label == "" {

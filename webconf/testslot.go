@@ -19,10 +19,6 @@ func testSlot(c *call) error {
 	}, always(""))
 }
 
-func apiTestSlot(c *call, _ struct{}) (modules.SlotTest, error) {
-	return c.m.Modules.TestSlot(c.Request().Context(), c.actor, c.Param("label"))
-}
-
 // testWords are the result of a test in one sentence or two.
 func testWords(t modules.SlotTest) string {
 	if len(t.Limits) == 0 {

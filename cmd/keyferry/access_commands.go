@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/spf13/cobra"
 )
@@ -24,7 +25,7 @@ func (a *app) slotAccess() *cobra.Command {
 		Use:   "access SLOT",
 		Short: "Show who can use or obtain the keys of a slot",
 		Args:  cobra.ExactArgs(1),
-		RunE:  list(a, at("/slots/%s/access"), accessTable),
+		RunE:  call(a, api.GetSlotAccess, slotArg, accessTable),
 	})
 }
 

@@ -4,15 +4,13 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/whocan"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/apps"
 	"github.com/spf13/cobra"
 )
 
@@ -27,7 +25,7 @@ names or certificates in one of their slots, and when a code that they get from 
 Nodes restart an application one after the other. A failed restart is repeated three times, and the
 other nodes wait until it has succeeded.`,
 		Args: cobra.NoArgs,
-		RunE: list(a, at("/applications"), func(list []cluster.App, row func(...any)) {
+		RunE: call(a, api.ListApplications, nil, func(list []cluster.App, row func(...any)) {
 			row("APPLICATION", "SLOTS", "NODES", "CODES", "RESTART", "LAST RESTARTS")
 			for _, app := range list {
 				nodes := "all"
@@ -41,6 +39,8 @@ other nodes wait until it has succeeded.`,
 	c.AddCommand(a.appAdd(), a.appShow(), a.appRemove(), a.appRestart())
 	return c
 }
+
+func appRef(args []string) api.ApplicationRef { return api.ApplicationRef{Application: args[0]} }
 
 func lastRuns(app cluster.App) string {
 	var runs []string
@@ -57,23 +57,12 @@ func lastRuns(app cluster.App) string {
 	return orDash(strings.Join(runs, "; "))
 }
 
-// shownApp is an application as the API shows it: how it stands on each node, and its codes on this one.
-type shownApp struct {
-	cluster.App
-	States map[string]struct {
-		Waits string    `json:"waits_for,omitempty"`
-		Again time.Time `json:"again,omitzero"`
-		Hold  apps.Hold `json:"postponed,omitzero"`
-	} `json:"states"`
-	Files []apps.CodeFile `json:"files,omitempty"`
-}
-
 func (a *app) appShow() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
 		Use:   "show NAME",
 		Short: "Show an application: its state on each node, and where its codes are",
 		Args:  cobra.ExactArgs(1),
-		RunE: list(a, at("/applications/%s"), func(s shownApp, row func(...any)) {
+		RunE: call(a, api.GetApplication, fromArgs(appRef), func(s api.GetApplicationResponse, row func(...any)) {
 			row("Application", s.Name)
 			row("Slots", orDash(strings.Join(s.Slots, ",")))
 			row("Starts after", orDash(strings.Join(s.After, ",")))
@@ -100,7 +89,7 @@ func deliveryText(d cluster.Delivery) string {
 	return text
 }
 
-func stateText(s shownApp, n string) string {
+func stateText(s api.GetApplicationResponse, n string) string {
 	var parts []string
 	if w := s.States[n].Waits; w != "" {
 		parts = append(parts, "waits for "+w)
@@ -157,7 +146,7 @@ the code.`,
 					app.Restart = cluster.Restart{Kind: kind, Target: *target}
 				}
 			}
-			return a.changeApp(c.Context(), app.Name, app, func(path string) error { return a.client().Do(c.Context(), http.MethodPut, path, app, nil) })
+			return changeApp(c.Context(), a, api.PutApplication, api.PutApplicationRequest{ApplicationRef: appRef(args), App: app}, args[0], app)
 		},
 	}
 	f := c.Flags()
@@ -184,18 +173,18 @@ func (a *app) appRemove() *cobra.Command {
 		Short: "Remove an application from Keyferry; the program itself is not changed",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.changeApp(c.Context(), args[0], cluster.App{}, func(path string) error { return a.client().Do(c.Context(), http.MethodDelete, path, nil, nil) })
+			return changeApp(c.Context(), a, api.RemoveApplication, appRef(args), args[0], cluster.App{})
 		},
 	}
 }
 
 // changeApp sends the change of an application, and says which codes it keeps although it no longer gets them.
-func (a *app) changeApp(ctx context.Context, name string, after cluster.App, send func(path string) error) error {
-	list, err := get[[]cluster.App](ctx, a.client(), "/applications")
+func changeApp[Q, A any](ctx context.Context, a *app, op api.Op[Q, A], q Q, name string, after cluster.App) error {
+	list, err := api.ListApplications.Call(ctx, a.client(), api.Page{})
 	if err != nil {
 		return err
 	}
-	if err := send("/applications/" + segment(name)); err != nil {
+	if _, err := op.Call(ctx, a.client(), q); err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(list, func(app cluster.App) bool { return app.Name == name }); i >= 0 {
@@ -217,7 +206,7 @@ func (a *app) appRestart() *cobra.Command {
 		Short: "Restart an application on this node now, without waiting for other nodes",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			r, err := post[acts.RestartResult](c.Context(), a.client(), "/applications/"+segment(args[0])+"/restart", struct{}{})
+			r, err := api.RestartApplication.Call(c.Context(), a.client(), appRef(args))
 			if err != nil {
 				return err
 			}

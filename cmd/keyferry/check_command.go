@@ -13,7 +13,6 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/preflight"
 	"github.com/keyferry/keyferry/internal/unixsock"
-	"github.com/keyferry/keyferry/node/modules"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )
@@ -84,7 +83,7 @@ func findDaemon(ctx context.Context, socket string) preflight.Daemon {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	running, err := get[[]modules.View](ctx, api.NewSocketClient(socket), "/hsm")
+	running, err := api.ListLocalHSMs.Call(ctx, api.NewSocketClient(socket), api.None{})
 	_, refused := errors.AsType[*api.Error](err) // by a new or sealed node, which has no open slot
 	d := preflight.Daemon{PID: int(peer.Pid), UID: peer.Uid, Silent: err != nil && !refused}
 	for _, m := range running {

@@ -13,14 +13,14 @@ import (
 )
 
 func (a *app) slotRotate() *cobra.Command {
-	return a.forGenerated("rotate", "Replace the generated code of a slot on this node",
+	return a.forGenerated(api.RotateCode, "rotate", "Replace the generated code of a slot on this node",
 		`Replace the generated code of a slot on this node. Nobody sees the old or the new code.
 Applications that get the code from Keyferry get the new one; open sessions of others may break.
 To do this regularly, use "slots rotation".`)
 }
 
 func (a *app) slotTry() *cobra.Command {
-	return a.forGenerated("try", "Check that a token accepts the stored code",
+	return a.forGenerated(api.TryCode, "try", "Check that a token accepts the stored code",
 		`Check that a token accepts the code that this node has stored for it. The node logs in once, as
 after a restart, so you find out before the next restart whether another program has changed the
 code. The node also does this automatically once a day.
@@ -42,7 +42,7 @@ func (a *app) isKept(ctx context.Context, label string) (bool, error) {
 }
 
 // forGenerated is a command about one generated slot of this node, or all of them.
-func (a *app) forGenerated(verb, short, long string) *cobra.Command {
+func (a *app) forGenerated(op api.Op[api.SlotRef, slots.View], verb, short, long string) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:   verb + " [LABEL]",
@@ -54,7 +54,7 @@ func (a *app) forGenerated(verb, short, long string) *cobra.Command {
 				return errors.New("name one slot, or use --all for all generated slots of this node")
 			}
 			one := func(label string) (slots.View, error) {
-				return post[slots.View](c.Context(), a.client(), "/slots/"+segment(label)+"/"+verb, struct{}{})
+				return op.Call(c.Context(), a.client(), api.SlotRef{Slot: label})
 			}
 			if !all {
 				return a.showSlot(one(args[0]))
@@ -89,10 +89,6 @@ func (a *app) forGenerated(verb, short, long string) *cobra.Command {
 }
 
 func (a *app) slotRotation() *cobra.Command {
-	type rotation struct {
-		Slot        string `json:"slot"`
-		RotateEvery int    `json:"rotate_every"`
-	}
 	var days int
 	c := &cobra.Command{
 		Use:   "rotation LABEL --days N",
@@ -102,7 +98,9 @@ never). Each node does it at a different time, up to a tenth of N early but no m
 so that applications do not all restart together. Changes wait while the slot is closed or a
 package is created or imported.`,
 		Args: cobra.ExactArgs(1),
-		RunE: send(a, "/slots/%s/rotation", func(*cobra.Command, []string) (any, error) { return map[string]int{"days": days}, nil }, func(r rotation, row func(...any)) {
+		RunE: call(a, api.SetRotation, fromArgs(func(args []string) api.SetRotationRequest {
+			return api.SetRotationRequest{SlotRef: slotRef(args), Days: days}
+		}), func(r api.SetRotationResponse, row func(...any)) {
 			row("Slot", r.Slot)
 			row("New codes", map[bool]string{true: "only on demand", false: fmt.Sprintf("every %d days", r.RotateEvery)}[r.RotateEvery == 0])
 		}),

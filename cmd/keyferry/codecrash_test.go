@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 )
 
 // A cutOff is a command in the middle of which the daemon is killed, and how its slot is then.
@@ -149,7 +150,7 @@ func openShared(n *loneNode) {
 func leave(n *loneNode, in, mode string, slots ...string) (ids []string) {
 	n.t.Helper()
 	for _, slot := range slots {
-		var asked custodyAnswer
+		var asked api.Custody
 		if err := json.Unmarshal([]byte(n.must(in, "slots", "mode", slot, mode, "-o", "json")), &asked); err != nil || asked.Request == "" {
 			n.t.Fatalf("leaving shared mode: %+v, %v", asked, err)
 		}

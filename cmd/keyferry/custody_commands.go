@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,24 +16,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// activation is the body of a request to open slots on many nodes.
-type activation struct {
-	Codes      []codeFor `json:"codes,omitempty"`
-	Nodes      []string  `json:"nodes,omitempty"`
-	Account    string    `json:"account,omitempty"`
-	Passphrase []byte    `json:"passphrase,omitempty"`
-	Requests   []string  `json:"requests,omitempty"`
-}
-
-type codeFor struct {
-	Slot string `json:"slot"`
-	Code []byte `json:"code"`
-}
-
 // activate has the daemon open slots, waits for the end, and shows what became of each.
-func (a *app) activate(ctx context.Context, q activation) error {
+func (a *app) activate(ctx context.Context, q api.ActivateSlotsRequest) error {
 	c := a.client()
-	job, err := post[acts.Job](ctx, c, "/activate", q)
+	started, err := api.ActivateSlots.Call(ctx, c, q)
+	job := started.Job
 	for err == nil && job.State == acts.JobRunning {
 		job, err = api.GetJob.Call(ctx, c, api.GetJobRequest{ID: job.ID, Wait: 30})
 	}
@@ -82,7 +68,7 @@ custodians needs" shows their ids.`,
 			if err != nil {
 				return err
 			}
-			return a.activate(c.Context(), activation{Account: as, Passphrase: s[0], Nodes: nodeList(nodes), Requests: agree})
+			return a.activate(c.Context(), api.ActivateSlotsRequest{Account: as, Passphrase: s[0], Nodes: nodeList(nodes), Requests: agree})
 		},
 	})
 	c.Flags().StringVar(&as, "as", "", "`account` of the custodian")
@@ -91,18 +77,7 @@ custodians needs" shows their ids.`,
 	return c
 }
 
-// custodyAnswer is what the daemon says of a slot's custodians.
-type custodyAnswer struct {
-	Slot       string   `json:"slot"`
-	Generation int      `json:"generation"`
-	Threshold  int      `json:"threshold"`
-	Holders    []string `json:"holders"`
-	Live       int      `json:"live"`
-	Due        []string `json:"due"`
-	Request    string   `json:"request,omitempty"`
-}
-
-func (a *app) showCustody(v custodyAnswer, err error) error {
+func (a *app) showCustody(v api.Custody, err error) error {
 	return a.show(v, err, func(row func(...any)) {
 		row("Slot", v.Slot)
 		if v.Generation == 0 {
@@ -120,9 +95,8 @@ func (a *app) showCustody(v custodyAnswer, err error) error {
 }
 
 func (a *app) slotCustody() *cobra.Command {
-	var threshold int
-	var holders, nodes []string
-	var replace, withdraw bool
+	var q api.SetCustodyRequest
+	var withdraw bool
 	c := a.dataFlag(&cobra.Command{
 		Use:   "custody LABEL",
 		Short: "Show or set the custodians of a slot",
@@ -136,21 +110,20 @@ current code on each node: "keyferry slots prepare LABEL".
 --withdraw cancels a new code that no token has taken yet.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			path := "/slots/" + segment(args[0]) + "/custody"
 			switch {
 			case withdraw:
-				return a.showCustody(post[custodyAnswer](c.Context(), a.client(), path+"/withdraw", struct{}{}))
-			case len(holders) == 0:
-				return a.showCustody(get[custodyAnswer](c.Context(), a.client(), path))
+				return a.showCustody(api.WithdrawCustody.Call(c.Context(), a.client(), slotRef(args)))
+			case len(q.Holders) == 0:
+				return a.showCustody(api.GetCustody.Call(c.Context(), a.client(), slotRef(args)))
 			}
-			body := map[string]any{"threshold": threshold, "holders": holders, "nodes": nodes, "replace": replace}
-			return a.showCustody(post[custodyAnswer](c.Context(), a.client(), path, body))
+			q.SlotRef = slotRef(args)
+			return a.showCustody(api.SetCustody.Call(c.Context(), a.client(), q))
 		},
 	})
-	c.Flags().IntVar(&threshold, "threshold", 2, "how `many` of them are needed")
-	c.Flags().StringSliceVar(&holders, "holders", nil, "`accounts` of the custodians, separated by commas")
-	c.Flags().StringSliceVar(&nodes, "node", nil, "only these `nodes` get the new code (default: all with the slot)")
-	c.Flags().BoolVar(&replace, "replace", false, "keep the code, and ask the current custodians to agree")
+	c.Flags().IntVar(&q.Threshold, "threshold", 2, "how `many` of them are needed")
+	c.Flags().StringSliceVar(&q.Holders, "holders", nil, "`accounts` of the custodians, separated by commas")
+	c.Flags().StringSliceVar(&q.Nodes, "node", nil, "only these `nodes` get the new code (default: all with the slot)")
+	c.Flags().BoolVar(&q.Replace, "replace", false, "keep the code, and ask the current custodians to agree")
 	c.Flags().BoolVar(&withdraw, "withdraw", false, "cancel a new code that no token has taken yet")
 	return c
 }
@@ -165,37 +138,29 @@ func (a *app) slotPrepare() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.showCustody(post[custodyAnswer](c.Context(), a.client(), "/slots/"+segment(args[0])+"/prepare", map[string][]byte{"code": s[0]}))
+			return a.showCustody(api.PrepareCustody.Call(c.Context(), a.client(), api.CodeRequest{SlotRef: slotRef(args), Code: s[0]}))
 		},
 	})
 }
 
 // leaveShared asks the custodians of a slot to let it have a code of its own again.
-func (a *app) leaveShared(ctx context.Context, label, mode string) error {
-	body := map[string]any{"mode": mode}
+func (a *app) leaveShared(ctx context.Context, label, mode string) (err error) {
+	q := api.LeaveCustodyRequest{SlotRef: api.SlotRef{Slot: label}, Mode: mode}
 	if mode == cluster.Manual {
-		code, err := a.newSecret("New code")
-		if err != nil {
+		if q.New, err = a.newSecret("New code"); err != nil {
 			return err
 		}
-		body["new"] = code
 	}
-	return a.showCustody(post[custodyAnswer](ctx, a.client(), "/slots/"+segment(label)+"/custody/leave", body))
+	return a.showCustody(api.LeaveCustody.Call(ctx, a.client(), q))
 }
 
 // custodiansCommand is the people who can hold shares.
 func (a *app) custodiansCommand() *cobra.Command {
-	type custodian struct {
-		Account string   `json:"account"`
-		Created string   `json:"created"`
-		Changed string   `json:"changed"`
-		Slots   []string `json:"slots"`
-	}
 	c := a.dataFlag(&cobra.Command{
 		Use:   "custodians",
 		Short: "List custodians; set a custodian passphrase",
 		Args:  cobra.NoArgs,
-		RunE: list(a, at("/custodians"), func(list []custodian, row func(...any)) {
+		RunE: call(a, api.ListCustodians, nil, func(list []api.Custodian, row func(...any)) {
 			row("ACCOUNT", "SINCE", "PASSPHRASE SET", "SLOTS")
 			for _, k := range list {
 				row(k.Account, k.Created, k.Changed, strings.Join(k.Slots, ", "))
@@ -224,7 +189,7 @@ password of the account proves who you are. Nobody can reset the passphrase: if 
 			if err != nil {
 				return err
 			}
-			return a.setPassphrase(c.Context(), args[0], map[string]any{"password": password[0], "new": code, "replace": replace})
+			return a.setPassphrase(c.Context(), api.SetCustodianPassphraseRequest{Account: args[0], Password: password[0], New: code, Replace: replace})
 		},
 	})
 	c.Flags().BoolVar(&replace, "replace", false, "replace a forgotten passphrase; the account loses all its shares")
@@ -245,34 +210,27 @@ func (a *app) custodianChange() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.setPassphrase(c.Context(), args[0], map[string]any{"old": old[0], "new": code})
+			return a.setPassphrase(c.Context(), api.SetCustodianPassphraseRequest{Account: args[0], Old: old[0], New: code})
 		},
 	})
 }
 
-func (a *app) setPassphrase(ctx context.Context, account string, body map[string]any) error {
-	var answer map[string]string
-	if err := a.client().Do(ctx, http.MethodPut, "/custodians/"+segment(account), body, &answer); err != nil {
-		return err
-	}
-	return a.print(answer, func(row func(...any)) { row("Custodian", answer["account"]) })
+func (a *app) setPassphrase(ctx context.Context, q api.SetCustodianPassphraseRequest) error {
+	r, err := api.SetCustodianPassphrase.Call(ctx, a.client(), q)
+	return a.show(r, err, func(row func(...any)) { row("Custodian", r.Account) })
 }
 
 func (a *app) custodianNeeds() *cobra.Command {
-	type need struct {
-		Node string `json:"node"`
-		acts.ShareNeed
-	}
 	return a.dataFlag(&cobra.Command{
 		Use:   "needs",
 		Short: "Show what is waiting for custodians, and how many have taken part",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			list, err := get[[]need](c.Context(), a.client(), "/custodians/needs")
+			list, err := api.ListCustodianNeeds.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
 				return err
 			}
-			slices.SortStableFunc(list, func(a, b need) int { return cmp.Compare(a.Slot, b.Slot) })
+			slices.SortStableFunc(list, func(a, b api.CustodianNeed) int { return cmp.Compare(a.Slot, b.Slot) })
 			return a.print(list, func(row func(...any)) {
 				row("SLOT", "NODE", "FOR", "TAKEN PART", "ID", "")
 				for _, n := range list {

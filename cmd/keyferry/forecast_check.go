@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"slices"
 	"syscall"
@@ -15,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/slots"
 	"golang.org/x/mod/semver"
 )
 
@@ -66,7 +64,7 @@ func readRestartFacts(ctx context.Context, c *api.Client) (f restartFacts, err e
 	if f.status, err = api.GetStatus.Call(ctx, c, api.None{}); err != nil || !f.status.Member {
 		return f, err
 	}
-	forecasts, err := get[[]coverage.Forecast](ctx, c, "/forecast?node="+url.QueryEscape(f.status.Node))
+	forecasts, err := api.ListForecasts.Call(ctx, c, api.ListForecastsRequest{Node: f.status.Node})
 	if err != nil {
 		return f, err
 	}
@@ -161,7 +159,7 @@ func sameConfiguration(path, socket string, s api.Status) error {
 func tryStoredCodes(ctx context.Context, c *api.Client, list []coverage.SlotForecast) []string {
 	failed := []string{}
 	for _, s := range list {
-		if _, err := post[slots.View](ctx, c, "/slots/"+segment(s.Slot)+"/try", struct{}{}); err != nil {
+		if _, err := api.TryCode.Call(ctx, c, api.SlotRef{Slot: s.Slot}); err != nil {
 			failed = append(failed, fmt.Sprintf("Slot %s may stay closed: %v", s.Slot, err))
 		}
 	}

@@ -2,10 +2,10 @@ package main
 
 import (
 	"fmt"
-	"net/url"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
@@ -13,7 +13,8 @@ import (
 )
 
 func (a *app) forecastCommand() *cobra.Command {
-	var name, configPath string
+	var q api.ListForecastsRequest
+	var configPath string
 	var check bool
 	c := &cobra.Command{
 		Use:   "forecast",
@@ -30,7 +31,7 @@ Exit status with --check:
   3  somebody should attend; the output says why
   1  the daemon could not be asked`,
 		Args: cobra.NoArgs,
-		RunE: list(a, func([]string) string { return "/forecast?node=" + url.QueryEscape(name) }, func(list []coverage.Forecast, row func(...any)) {
+		RunE: call(a, api.ListForecasts, fromArgs(func([]string) api.ListForecastsRequest { return q }), func(list []coverage.Forecast, row func(...any)) {
 			for _, f := range list {
 				row(f.Node, f.Sentence)
 				for _, more := range []string{f.Waits, f.Quorum, f.Doubt} {
@@ -59,7 +60,7 @@ Exit status with --check:
 		}
 		return show(c, args)
 	}
-	c.Flags().StringVar(&name, "node", "", "only this `node`")
+	c.Flags().StringVar(&q.Node, "node", "", "only this `node`")
 	c.Flags().BoolVar(&check, "check", false, "verify that a restart of this node needs nobody")
 	c.Flags().StringVar(&configPath, "config", config.DefaultPath, "with --check: `file` with the configuration")
 	c.MarkFlagsMutuallyExclusive("node", "check")
@@ -71,7 +72,7 @@ func (a *app) custodyCommand() *cobra.Command {
 		Use:   "custody",
 		Short: "Show who has which code, how old it is, and when the slot was last opened",
 		Args:  cobra.NoArgs,
-		RunE: list(a, at("/custody"), func(list []custody.HeldCode, row func(...any)) {
+		RunE: call(a, api.ListHeldCodes, nil, func(list []custody.HeldCode, row func(...any)) {
 			row("SLOT", "NODE", "MODE", "HELD BY", "CODE SET", "REPLACED", "LAST ACTIVATED", "")
 			for _, s := range list {
 				row(s.Slot, s.Node, s.Mode, heldBy(s), ago(s.CodeSince), rotates(s), ago(s.Opened)+" "+s.OpenedBy, map[bool]string{true: "the token refuses the stored code"}[s.CodeRefused])

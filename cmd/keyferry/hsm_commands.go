@@ -5,26 +5,20 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/spf13/cobra"
 )
 
 func (a *app) hsmList() *cobra.Command {
-	refresh := false
+	var q api.ListHSMsRequest
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "Show the HSMs of all nodes with their slots, and what each needs next",
 		Args:  cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			path := "/hsms"
-			if refresh {
-				path += "?refresh"
-			}
-			o, err := get[hsms.Overview](c.Context(), a.client(), path)
-			return a.show(o, err, func(row func(...any)) { hsmTable(o, row) })
-		},
+		RunE:  call(a, api.ListHSMs, fromArgs(func([]string) api.ListHSMsRequest { return q }), hsmTable),
 	}
-	c.Flags().BoolVar(&refresh, "refresh", false, "have all nodes ask their HSMs first")
+	c.Flags().BoolVar(&q.Refresh, "refresh", false, "have all nodes ask their HSMs first")
 	return a.dataFlag(c)
 }
 

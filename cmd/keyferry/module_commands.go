@@ -4,27 +4,21 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/libraries"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/spf13/cobra"
 )
-
-// A moduleList is the modules of this node, and the libraries of which more can be registered.
-type moduleList struct {
-	Modules   []modules.Entry     `json:"modules"`
-	Libraries []libraries.Library `json:"libraries"`
-}
 
 func (a *app) hsmModules() *cobra.Command {
 	c := a.dataFlag(&cobra.Command{
 		Use:   "modules",
 		Short: "Show this node's PKCS#11 modules, and register more",
 		Args:  cobra.NoArgs,
-		RunE: list(a, at("/hsm/modules"), func(l moduleList, row func(...any)) {
+		RunE: call(a, api.ListModules, nil, func(l api.ListModulesResponse, row func(...any)) {
 			row("MODULE", "NICKNAME", "LIBRARY", "SLOTS", "STATE")
 			for _, m := range l.Modules {
 				moduleRow(m, row)
@@ -35,11 +29,10 @@ func (a *app) hsmModules() *cobra.Command {
 		}),
 	})
 	change := func(use, short string, q func(args []string) modules.Changes, args cobra.PositionalArgs) *cobra.Command {
-		return a.dataFlag(&cobra.Command{Use: use, Short: short, Args: args, RunE: func(c *cobra.Command, args []string) error {
-			var m modules.Entry
-			err := a.client().Do(c.Context(), http.MethodPut, "/hsm/modules/"+segment(args[0]), q(args), &m)
-			return a.show(m, err, func(row func(...any)) { moduleRow(m, row) })
-		}})
+		request := func(args []string) api.ChangeModuleRequest {
+			return api.ChangeModuleRequest{ModuleRef: moduleRef(args), Changes: q(args)}
+		}
+		return a.dataFlag(&cobra.Command{Use: use, Short: short, Args: args, RunE: call(a, api.ChangeModule, fromArgs(request), moduleRow)})
 	}
 	disabled := func(yes bool) func([]string) modules.Changes {
 		return func([]string) modules.Changes { return modules.Changes{Disabled: &yes} }
@@ -48,9 +41,11 @@ func (a *app) hsmModules() *cobra.Command {
 		change("rename MODULE NICKNAME", "Change the nickname of a module", func(args []string) modules.Changes { return modules.Changes{Nickname: &args[1]} }, cobra.ExactArgs(2)),
 		change("disable MODULE", "Disable a module; its slots on this node close", disabled(true), cobra.ExactArgs(1)),
 		change("enable MODULE", "Enable a module again", disabled(false), cobra.ExactArgs(1)),
-		a.dataFlag(&cobra.Command{Use: "remove MODULE", Short: "Remove a module that no slot uses", Args: cobra.ExactArgs(1), RunE: a.tell(http.MethodDelete, "/hsm/modules/%s", nil)}))
+		a.dataFlag(&cobra.Command{Use: "remove MODULE", Short: "Remove a module that no slot uses", Args: cobra.ExactArgs(1), RunE: call(a, api.RemoveModule, fromArgs(moduleRef), nil)}))
 	return c
 }
+
+func moduleRef(args []string) api.ModuleRef { return api.ModuleRef{Module: args[0]} }
 
 func moduleRow(m modules.Entry, row func(...any)) {
 	state := cmp.Or(m.Problem, "running")
@@ -78,14 +73,14 @@ such as an address: give them with --set. The command asks for credentials.`,
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Library, q.Nickname, q.Settings = args[0], args[1], map[string]string{}
-			l, err := get[moduleList](c.Context(), a.client(), "/hsm/modules")
+			l, err := api.ListModules.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
 				return err
 			}
 			if err := a.moduleSettings(l.Libraries, &q, set); err != nil {
 				return err
 			}
-			m, err := post[modules.Entry](c.Context(), a.client(), "/hsm/modules", q)
+			m, err := api.RegisterModule.Call(c.Context(), a.client(), q)
 			return a.show(m, err, func(row func(...any)) { moduleRow(m, row) })
 		},
 	}

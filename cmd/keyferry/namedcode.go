@@ -7,7 +7,6 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/modules"
 	"golang.org/x/term"
 )
 
@@ -27,7 +26,7 @@ func (a *app) presentCode(ctx context.Context, prompt, label string) ([]byte, er
 // tokenCode asks for the code of a token that is in no slot yet. Without a name it is one of the first module.
 func (a *app) tokenCode(ctx context.Context, prompt, module string) ([]byte, error) {
 	return a.namedCode(prompt, func() (string, error) {
-		modules, err := get[[]modules.View](ctx, a.client(), "/hsm")
+		modules, err := api.ListLocalHSMs.Call(ctx, a.client(), api.None{})
 		for i, m := range modules {
 			if maker := hsm.MakerOf(m.Info); maker != nil && (m.Name == module || module == "" && i == 0) {
 				return maker.Named, nil

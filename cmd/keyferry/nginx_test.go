@@ -22,6 +22,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node/apps"
@@ -39,7 +40,7 @@ type webServer struct {
 	listen string
 	env    []string
 	roots  *x509.CertPool
-	show   shownApp
+	show   api.GetApplicationResponse
 }
 
 // TestNginx has a real nginx serve TLS from a key in a slot. In generated mode it comes back by itself after
@@ -287,9 +288,9 @@ func (w *webServer) pid() int {
 }
 
 // app asks Keyferry how nginx stands.
-func (w *webServer) app(t testing.TB) shownApp {
+func (w *webServer) app(t testing.TB) api.GetApplicationResponse {
 	t.Helper()
-	w.show = shownApp{Files: []apps.CodeFile{{}}}
+	w.show = api.GetApplicationResponse{Files: []apps.CodeFile{{}}}
 	out, err := w.keyferry(0, "", "apps", "show", "nginx", "-o", "json")
 	if err != nil { // the daemon is just starting
 		return w.show

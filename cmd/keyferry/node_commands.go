@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -185,7 +186,7 @@ func (a *app) hsmCommand() *cobra.Command {
 		Use:   "hsm",
 		Short: "Show this node's PKCS#11 modules and tokens; check other modules",
 		Args:  cobra.NoArgs,
-		RunE: list(a, at("/hsm"), func(modules []modules.View, row func(...any)) {
+		RunE: call(a, api.ListLocalHSMs, nil, func(modules []modules.View, row func(...any)) {
 			for _, m := range modules {
 				row("MODULE", m.Name, m.Info.Description+" "+m.Info.Version, cmp.Or(m.Problem, "running"))
 				for _, t := range m.Tokens {

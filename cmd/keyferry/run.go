@@ -37,9 +37,18 @@ func fromArgs[Q any](request func(args []string) Q) requestFunc[Q] {
 	return func(_ *cobra.Command, args []string) (Q, error) { return request(args), nil }
 }
 
-func slotArg(_ *cobra.Command, args []string) (api.SlotRef, error) {
-	return api.SlotRef{Slot: args[0]}, nil
+// slotRef returns the slot that the argument LABEL names.
+func slotRef(args []string) api.SlotRef { return api.SlotRef{Slot: args[0]} }
+
+// ifChanged returns the value of a flag if it was given, and nil otherwise.
+func ifChanged[T any](c *cobra.Command, flag string, value T) *T {
+	if !c.Flags().Changed(flag) {
+		return nil
+	}
+	return &value
 }
+
+func slotArg(_ *cobra.Command, args []string) (api.SlotRef, error) { return slotRef(args), nil }
 
 func keyArgs(_ *cobra.Command, args []string) (api.KeyRef, error) { return keyRef(args), nil }
 

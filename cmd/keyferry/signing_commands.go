@@ -2,11 +2,11 @@ package main
 
 import (
 	"errors"
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/spf13/cobra"
 )
@@ -18,7 +18,7 @@ func (a *app) signingCommand() *cobra.Command {
 		Long: `Signing clients are programs that request signatures from any node over HTTPS, with keys of one
 slot. They need no PKCS#11 module and no authentication code.`,
 		Args: cobra.NoArgs,
-		RunE: list(a, at("/signing-clients"), func(list []cluster.SigningClient, row func(...any)) {
+		RunE: call(a, api.ListSigningClients, nil, func(list []cluster.SigningClient, row func(...any)) {
 			row("CLIENT", "SLOT", "KEYS", "USES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "")
 			for _, c := range list {
 				keys, by, all, last := "all", "token", c.Total(), "-"
@@ -64,10 +64,7 @@ To change a client, add another one, and revoke the old one when the program has
 					return err
 				}
 			}
-			made, err := post[struct {
-				signing.Added
-				Waits string `json:"waits,omitempty"`
-			}](c.Context(), a.client(), "/signing-clients", n)
+			made, err := api.AddSigningClient.Call(c.Context(), a.client(), n)
 			err = a.show(made, err, func(row func(...any)) {
 				row("Client", made.Name)
 				row("Valid until", made.Until.Local().Format(time.DateTime))
@@ -100,7 +97,7 @@ func (a *app) signingResume() *cobra.Command {
 backup was created. A resumed client signs with the same token or certificate as before. Resuming
 needs the same approvals as adding a client.`,
 		Args: cobra.ExactArgs(1),
-		RunE: a.tell(http.MethodPost, "/signing-clients/%s/resume", nil),
+		RunE: call(a, api.ResumeSigningClient, fromArgs(signingClientRef), nil),
 	}
 }
 
@@ -109,6 +106,8 @@ func (a *app) signingRevoke() *cobra.Command {
 		Use:   "revoke NAME",
 		Short: "Revoke a signing client on all nodes",
 		Args:  cobra.ExactArgs(1),
-		RunE:  a.tell(http.MethodDelete, "/signing-clients/%s", nil),
+		RunE:  call(a, api.RevokeSigningClient, fromArgs(signingClientRef), nil),
 	}
 }
+
+func signingClientRef(args []string) api.SigningClientRef { return api.SigningClientRef{Name: args[0]} }

@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 
@@ -17,7 +17,7 @@ new token in a slot whose code people have on other nodes gets and sends no keys
 security officer admits it.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			seat, err := post[cluster.Seat](c.Context(), a.client(), "/slots/"+segment(args[0])+"/admit", map[string]string{"node": name})
+			seat, err := api.AdmitToken.Call(c.Context(), a.client(), api.AdmitTokenRequest{SlotRef: slotRef(args), Node: name})
 			return a.show(seat, err, func(row func(...any)) {
 				row("Slot", fmt.Sprintf("%s is admitted to %s", name, args[0]))
 				row("Token", seat.Serial+" in module "+seat.Module)

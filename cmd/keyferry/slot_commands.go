@@ -76,9 +76,9 @@ custodians share are opened with "keyferry slots contribute".`,
 				return err
 			}
 			if nodes != "" {
-				return a.activate(c.Context(), activation{Codes: []codeFor{{args[0], code}}, Nodes: nodeList(nodes)})
+				return a.activate(c.Context(), api.ActivateSlotsRequest{Codes: []api.SlotCode{{Slot: args[0], Code: code}}, Nodes: nodeList(nodes)})
 			}
-			return a.showSlot(post[slots.View](c.Context(), a.client(), "/slots/"+segment(args[0])+"/activate", map[string][]byte{"code": code}))
+			return a.showSlot(api.ActivateSlot.Call(c.Context(), a.client(), api.CodeRequest{SlotRef: slotRef(args), Code: code}))
 		},
 	})
 	c.Flags().StringVar(&nodes, "node", "", "`nodes` on which to open it: all, or names separated by commas (default: this node)")
@@ -104,7 +104,7 @@ those that use the slot. The current code is tried once.`,
 			if err != nil {
 				return err
 			}
-			return a.showSlot(post[slots.View](c.Context(), a.client(), "/slots/"+segment(args[0])+"/code", map[string][]byte{"old": old[0], "new": code}))
+			return a.showSlot(api.ChangeCode.Call(c.Context(), a.client(), api.ChangeCodeRequest{SlotRef: slotRef(args), Old: old[0], New: code}))
 		},
 	})
 }
@@ -168,15 +168,16 @@ func (a *app) changeMode(ctx context.Context, label, mode string, present bool) 
 	} else if here && !present {
 		return a.leaveShared(ctx, label, mode)
 	}
-	body := map[string]any{"mode": mode}
-	if err := a.askForMode(ctx, label, mode, present, body); err != nil {
+	q := api.SetModeRequest{SlotRef: api.SlotRef{Slot: label}, Mode: mode}
+	if err := a.askForMode(ctx, &q, present); err != nil {
 		return err
 	}
-	return a.showSlot(post[slots.View](ctx, a.client(), "/slots/"+segment(label)+"/mode", body))
+	return a.showSlot(api.SetMode.Call(ctx, a.client(), q))
 }
 
 // askForMode asks for the codes that a change to a mode takes, and adds them to the request.
-func (a *app) askForMode(ctx context.Context, label, mode string, present bool, body map[string]any) error {
+func (a *app) askForMode(ctx context.Context, q *api.SetModeRequest, present bool) error {
+	label, mode := q.Slot, q.Mode
 	kept, err := a.isKept(ctx, label)
 	switch {
 	case err != nil:
@@ -184,8 +185,7 @@ func (a *app) askForMode(ctx context.Context, label, mode string, present bool, 
 	case kept && mode == cluster.Manual: // people have the code already
 		return nil
 	case mode != cluster.Manual:
-		old, err := a.presentCode(ctx, "Current code", label)
-		body["old"] = old
+		q.Old, err = a.presentCode(ctx, "Current code", label)
 		return err
 	}
 	if err := a.warnSharers(ctx, label); err != nil {
@@ -200,8 +200,8 @@ func (a *app) askForMode(ctx context.Context, label, mode string, present bool, 
 		if err != nil {
 			return err
 		}
-		body["old"] = old[0]
+		q.Old = old[0]
 	}
-	body["new"], err = a.newSecret("New code")
+	q.New, err = a.newSecret("New code")
 	return err
 }

@@ -5,22 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
-
-// A createdSlot is the daemon's answer to a new slot.
-type createdSlot struct {
-	slots.View
-	Resumed string `json:"resumed,omitempty"`
-}
 
 func (a *app) slotCreate() *cobra.Command {
 	var n slots.NewSlot
@@ -62,8 +54,8 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 				return err
 			}
 			fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
-			v, err := confirmed(a, fields, "", func() (createdSlot, error) {
-				return post[createdSlot](c.Context(), a.client(), "/slots", n)
+			v, err := confirmed(a, fields, "", func() (api.CreateSlotResponse, error) {
+				return api.CreateSlot.Call(c.Context(), a.client(), n)
 			})
 			err = a.show(v, err, func(row func(...any)) {
 				if slotRows(v.View, row); v.Resumed != "" {
@@ -88,8 +80,8 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 
 // codeOfNewSlot finds the mode of a new slot where none was chosen, and asks for the code that it needs.
 func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
-	back, err := get[slots.Return](ctx, a.client(), "/new-slot?"+url.Values{"label": {n.Label}, "module": {n.Module}, "serial": {n.Serial}}.Encode())
-	if e, ok := errors.AsType[*api.Error](err); err != nil && (!ok || e.Code != "not_found") { // the daemon may not be restarted yet after an upgrade
+	back, err := api.PreviewSlot.Call(ctx, a.client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial})
+	if err != nil && api.CodeOf(err) != api.NotFound { // the daemon may not be restarted yet after an upgrade
 		return err
 	}
 	if back.Note != "" {
@@ -141,7 +133,7 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 
 // tellTravel says how the keys of a token that was taken travel, and what changes that.
 func (a *app) tellTravel(ctx context.Context, label string) error {
-	p, err := get[keysync.SlotSync](ctx, a.client(), "/slots/"+segment(label)+"/sync")
+	p, err := api.GetSyncPolicy.Call(ctx, a.client(), api.SlotRef{Slot: label})
 	if err != nil || p.Mode == cluster.Automatic {
 		return err
 	}
@@ -188,7 +180,7 @@ no other node has, with the backups that restore them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			l, err := confirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() (slots.Leaving, error) {
-				return post[slots.Leaving](c.Context(), a.client(), "/slots/"+segment(args[0])+"/remove", map[string]bool{"confirm": yes})
+				return api.RemoveSlot.Call(c.Context(), a.client(), api.RemoveSlotRequest{SlotRef: slotRef(args), Confirm: yes})
 			})
 			return a.show(l, err, func(row func(...any)) {
 				row("Slot", l.Slot+" was removed from "+l.Node)

@@ -3,15 +3,12 @@ package main
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 
 func (a *app) slotDeactivate() *cobra.Command {
-	var q struct {
-		Backup bool `json:"backup,omitempty"`
-	}
+	var q api.DeactivateSlotRequest
 	c := a.dataFlag(&cobra.Command{
 		Use:   "deactivate LABEL",
 		Short: "Close a manual slot until its code is entered again",
@@ -24,19 +21,16 @@ one at a terminal. Without a terminal it closes the slot and names those keys.
 --backup=false closes the slot without asking.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			path := "/slots/" + segment(args[0])
+			q.SlotRef = slotRef(args)
 			if !c.Flags().Changed("backup") && a.terminal() {
 				// An error here must not keep the slot open.
-				if u, err := get[backups.Unsaved](c.Context(), a.client(), path+"/unsaved"); err == nil && len(u.Keys) > 0 && !u.NoCode {
+				if u, err := api.GetUnsavedKeys.Call(c.Context(), a.client(), q.SlotRef); err == nil && len(u.Keys) > 0 && !u.NoCode {
 					if q.Backup, err = a.offer(printable(u.String()) + ". Back up first?"); err != nil {
 						return err
 					}
 				}
 			}
-			v, err := post[struct {
-				slots.View
-				Unsaved backups.Unsaved `json:"not_backed_up"`
-			}](c.Context(), a.client(), path+"/deactivate", q)
+			v, err := api.DeactivateSlot.Call(c.Context(), a.client(), q)
 			if err == nil && len(v.Unsaved.Keys) > 0 {
 				advice := "Activate the slot, and deactivate it with --backup."
 				if v.Unsaved.NoCode {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 )
@@ -19,7 +20,7 @@ and accounts do not come with it. No token and no key is deleted.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			list, err := confirmed(a, map[string]*bool{"confirm": &yes}, "--yes", func() ([]slots.Removed, error) {
-				return post[[]slots.Removed](c.Context(), a.client(), "/slots/"+segment(args[0])+"/forget", map[string]bool{"confirm": yes})
+				return api.ForgetSlot.Call(c.Context(), a.client(), api.ForgetSlotRequest{SlotRef: slotRef(args), Confirm: yes})
 			})
 			return a.show(list, err, func(row func(...any)) {
 				removedRows("FORGOTTEN", list, row)

@@ -43,7 +43,7 @@ As long as no level is set, keys are copied to all tokens.`,
 				return err
 			}
 			for _, name := range strings.Split(nodes, ",") { // without --node: one without a name, which is this one
-				q := api.SetLevelRequest{SlotRef: api.SlotRef{Slot: args[0]}, Node: name, Level: level}
+				q := api.SetLevelRequest{SlotRef: slotRef(args), Node: name, Level: level}
 				if _, err := api.SetLevel.Call(c.Context(), a.client(), q); err != nil {
 					return err
 				}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/spf13/cobra"
 )
@@ -16,22 +17,19 @@ day.
 
 The test leaves nothing on the token. The HSM's module restarts, and open slots stay open.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			t, err := post[modules.SlotTest](c.Context(), a.client(), "/slots/"+segment(args[0])+"/test", struct{}{})
-			return a.show(t, err, func(row func(...any)) {
-				can := map[string]string{hsm.OnlySend: "yes", hsm.OnlyReceive: "yes"}
-				for _, l := range t.Limits {
-					can[l.Way] = "no: " + l.Why + " " + l.Remedy
-				}
-				row("Slot", t.Slot)
-				row("Node", t.Node)
-				row("Private keys can leave", can[hsm.OnlySend])
-				row("Private keys can come", can[hsm.OnlyReceive])
-				for _, b := range t.Abilities {
-					row("Can "+b.Name, abilityWord(b))
-				}
-			})
-		},
+		RunE: call(a, api.TestSlot, slotArg, func(t modules.SlotTest, row func(...any)) {
+			can := map[string]string{hsm.OnlySend: "yes", hsm.OnlyReceive: "yes"}
+			for _, l := range t.Limits {
+				can[l.Way] = "no: " + l.Why + " " + l.Remedy
+			}
+			row("Slot", t.Slot)
+			row("Node", t.Node)
+			row("Private keys can leave", can[hsm.OnlySend])
+			row("Private keys can come", can[hsm.OnlyReceive])
+			for _, b := range t.Abilities {
+				row("Can "+b.Name, abilityWord(b))
+			}
+		}),
 	})
 }
 

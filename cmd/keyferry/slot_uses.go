@@ -2,11 +2,11 @@ package main
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 
@@ -28,24 +28,23 @@ use the token through PKCS#11 are not restricted.
 --accounts names the accounts that may work with the keys. They also need the role crypto officer.`,
 		Example: "  keyferry slots uses RootCA --name \"Root CA 2026\" --allow new-ca --accounts anna,bert\n  keyferry slots uses RootCA --accounts all",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			path, body := "/slots/"+segment(args[0])+"/uses", map[string]any{}
-			for flag, v := range map[string]any{"name": name, "allow": listed(uses), "replaces": replaces} {
-				if c.Flags().Changed(flag) {
-					body[cmp.Or(map[string]string{"allow": "uses", "replaces": "version"}[flag], flag)] = v
-				}
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			q := api.SetSlotUsesRequest{
+				SlotRef:  slotRef(args),
+				Name:     ifChanged(c, "name", name),
+				Uses:     ifChanged(c, "allow", listed(uses)),
+				Accounts: ifChanged(c, "accounts", accounts),
+				Version:  ifChanged(c, "replaces", replaces),
 			}
-			if c.Flags().Changed("accounts") {
-				if body["accounts"] = accounts; accounts != cluster.AllAccounts && accounts != cluster.NoAccounts {
-					body["accounts"], body["selected"] = cluster.SelectedAccounts, listed(accounts)
-				}
-			}
-			method, in := http.MethodPut, any(body)
-			if len(body) == 0 {
-				method, in = http.MethodGet, nil
+			if q.Accounts != nil && accounts != cluster.AllAccounts && accounts != cluster.NoAccounts {
+				q.Accounts, q.Selected = new(cluster.SelectedAccounts), new(listed(accounts))
 			}
 			var p cluster.Partition
-			err := a.client().Do(c.Context(), method, path, in, &p)
+			if q == (api.SetSlotUsesRequest{SlotRef: q.SlotRef}) {
+				p, err = api.GetSlotUses.Call(c.Context(), a.client(), q.SlotRef)
+			} else {
+				p, err = api.SetSlotUses.Call(c.Context(), a.client(), q)
+			}
 			return a.show(p, err, func(row func(...any)) {
 				row("Display name", cmp.Or(p.Name, "none"))
 				row("Allowed uses", cmp.Or(strings.Join(p.Uses, ", "), "none"))

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -72,25 +72,31 @@ func (a *app) slotPolicy() *cobra.Command {
 			if err := checkSync(mode); err != nil {
 				return err
 			}
-			body := map[string]any{}
-			for flag, v := range map[string]any{"sync": mode, "nodes": allOr(nodes), "types": allOr(types), "most": most, "seal": seal, "backup-first": backupFirst, "ready": ready, "replaces": replaces} {
-				if c.Flags().Changed(flag) {
-					body[cmp.Or(map[string]string{"sync": "mode", "replaces": "version", "backup-first": "backup_first"}[flag], flag)] = v
-				}
+			q := api.SetSyncPolicyRequest{
+				SlotRef:     slotRef(args),
+				Mode:        ifChanged(c, "sync", mode),
+				Nodes:       ifChanged(c, "nodes", allOr(nodes)),
+				Types:       ifChanged(c, "types", allOr(types)),
+				Most:        ifChanged(c, "most", most),
+				Seal:        ifChanged(c, "seal", seal),
+				BackupFirst: ifChanged(c, "backup-first", backupFirst),
+				Ready:       ifChanged(c, "ready", ready),
+				Version:     ifChanged(c, "replaces", replaces),
+				DryRun:      dryRun,
 			}
-			if err := readDataRules(c, deletions, body); err != nil {
+			if err := readDataRules(c, deletions, &q); err != nil {
 				return err
 			}
-			if seal && !dryRun && !c.Flags().Changed("backup-first") && a.terminal() {
+			if seal && !dryRun && q.BackupFirst == nil && a.terminal() {
 				first, err := a.askBackupFirst(c.Context(), args[0])
 				if err != nil {
 					return err
 				}
 				if first {
-					body["backup_first"] = true
+					q.BackupFirst = &first
 				}
 			}
-			return a.setPolicy(c, args[0], body, dryRun)
+			return a.setPolicy(c.Context(), q)
 		},
 	}
 	c.Flags().StringVar(&mode, "sync", "", "how keys are copied: `automatic, approval, manual or device`")
@@ -113,7 +119,7 @@ const lastBackup = "The backup before sealing is the last one of a key: it lacks
 
 // askBackupFirst asks whether keys are backed up before they are sealed, unless the slot seals keys already.
 func (a *app) askBackupFirst(ctx context.Context, label string) (bool, error) {
-	p, err := get[keysync.SlotSync](ctx, a.client(), "/slots/"+segment(label)+"/sync")
+	p, err := api.GetSyncPolicy.Call(ctx, a.client(), api.SlotRef{Slot: label})
 	if err != nil || p.Seal {
 		return false, err
 	}
@@ -122,25 +128,30 @@ func (a *app) askBackupFirst(ctx context.Context, label string) (bool, error) {
 }
 
 // readDataRules adds what was said of data objects, certificates and deletions to a policy.
-func readDataRules(c *cobra.Command, deletions string, body map[string]any) error {
-	for _, name := range []string{"data", "certificates"} {
-		if !c.Flags().Changed(name) {
-			continue
-		}
-		value := c.Flag(name).Value.String()
-		if value != "on" && value != "off" {
-			return fmt.Errorf("--%s must be on or off, not %q", name, value)
-		}
-		body[name] = value == "on"
+func readDataRules(c *cobra.Command, deletions string, q *api.SetSyncPolicyRequest) (err error) {
+	if q.Data, err = onOrOff(c, "data"); err != nil {
+		return err
+	}
+	if q.Certificates, err = onOrOff(c, "certificates"); err != nil {
+		return err
 	}
 	if c.Flags().Changed("deletions") {
 		seconds, err := keysync.ReadDelay(deletions)
 		if err != nil {
 			return fmt.Errorf("--deletions: %w", err)
 		}
-		body["deletions_after"] = seconds
+		q.DeletionsAfter = &seconds
 	}
 	return nil
+}
+
+// onOrOff returns the value of a flag that is "on" or "off", or nil if it was not given.
+func onOrOff(c *cobra.Command, flag string) (*bool, error) {
+	value := c.Flag(flag).Value.String()
+	if c.Flags().Changed(flag) && value != "on" && value != "off" {
+		return nil, fmt.Errorf("--%s must be on or off, not %q", flag, value)
+	}
+	return ifChanged(c, flag, value == "on"), nil
 }
 
 // checkSync refuses what is no way to synchronize keys; nothing is one that was not chosen.
@@ -160,27 +171,23 @@ func allOr(s string) []string {
 }
 
 // setPolicy changes a policy, or looks what the change would do, or shows it as it is.
-func (a *app) setPolicy(c *cobra.Command, label string, body map[string]any, dryRun bool) error {
-	path := "/slots/" + segment(label) + "/sync"
-	if dryRun {
-		body["dry_run"] = true
-		var f keysync.Foresight
-		if err := a.client().Do(c.Context(), http.MethodPut, path, body, &f); err != nil {
-			return err
-		}
-		return a.print(f, func(row func(...any)) { foresightTable(f, row) })
+func (a *app) setPolicy(ctx context.Context, q api.SetSyncPolicyRequest) error {
+	if q == (api.SetSyncPolicyRequest{SlotRef: q.SlotRef}) {
+		p, err := api.GetSyncPolicy.Call(ctx, a.client(), q.SlotRef)
+		return a.show(p, err, func(row func(...any)) { policyTable(p, row) })
 	}
-	var p keysync.SlotSync
-	var err error
-	if len(body) == 0 {
-		p, err = get[keysync.SlotSync](c.Context(), a.client(), path)
-	} else {
-		err = a.client().Do(c.Context(), http.MethodPut, path, body, &p)
+	r, err := api.SetSyncPolicy.Call(ctx, a.client(), q)
+	if err != nil {
+		return err
 	}
-	if _, first := body["backup_first"]; err == nil && p.Seal && !p.BackupFirst && (first || c.Flags().Changed("seal")) {
+	if q.DryRun {
+		return a.print(r.Second, func(row func(...any)) { foresightTable(*r.Second, row) })
+	}
+	p := *r.First
+	if p.Seal && !p.BackupFirst && (q.BackupFirst != nil || q.Seal != nil) {
 		fmt.Fprintln(a.err, "Warning: keys are sealed without waiting for a backup, so those that no backup contains by then will be in no backup. To wait for one, use --backup-first.")
 	}
-	return a.show(p, err, func(row func(...any)) { policyTable(p, row) })
+	return a.print(p, func(row func(...any)) { policyTable(p, row) })
 }
 
 func policyTable(p keysync.SlotSync, row func(...any)) {

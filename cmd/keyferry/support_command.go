@@ -84,9 +84,7 @@ func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
 	b.Add("versions.txt", "the program, the system and the libraries of modules", func() (string, error) { return support.Versions(ctx, version(), cfg.Modules), nil })
 	b.Add("configuration.toml", "the configuration file with its defaults, without secrets", func() (string, error) { return redacted, err })
 	b.Add("status.json", "state and problems, as keyferry status shows them", func() (string, error) { return askJSON(ctx, daemon, api.GetStatus.Operation) })
-	b.Add("modules.json", "versions, tokens and self-tests of the running modules", func() (string, error) {
-		return askJSON(ctx, daemon, &api.Operation{Spec: api.Spec{Method: "GET", Path: "/hsm"}})
-	})
+	b.Add("modules.json", "versions, tokens and self-tests of the running modules", func() (string, error) { return askJSON(ctx, daemon, api.ListLocalHSMs.Operation) })
 	b.Add("unit.txt", "the systemd unit and its drop-ins, without secrets", func() (string, error) { return support.UnitFiles(b.Filter) })
 	b.Add("unit-state.txt", "the state of the unit", func() (string, error) { return support.UnitState(ctx) })
 	b.Add("daemon.log", "the last lines of the log of the running daemon, from its memory", func() (string, error) {

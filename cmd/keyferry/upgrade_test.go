@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -255,7 +254,9 @@ func (u *upgrade) behind(i int) {
 		clients.Go(func() {
 			for range 160 { // together more than the leader keeps of its log
 				name := fmt.Sprintf("app-%d", 1+c%u.apps)
-				if err := leader.Do(u.t.Context(), http.MethodPut, "/applications/"+name, cluster.App{Name: name, Slots: []string{demoCA}, Restart: cluster.Restart{Kind: cluster.RestartNone}}, nil); err != nil {
+				app := cluster.App{Slots: []string{demoCA}, Restart: cluster.Restart{Kind: cluster.RestartNone}}
+				q := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: name}, App: app}
+				if _, err := api.PutApplication.Call(u.t.Context(), leader, q); err != nil {
 					u.t.Error(err)
 					return
 				}

@@ -2,6 +2,9 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -19,6 +22,74 @@ type ListSlotsResponse struct {
 	Removed []slots.Removed `json:"removed"` // Removed slots and tokens whose guards the cluster remembers.
 }
 
+// PreviewSlot returns what would come back if a slot were created on this node: a token that was
+// removed, with its mode and the synchronization of its slot. It changes nothing.
+var PreviewSlot = declare[slots.Return](Spec{
+	Name: "PreviewSlot", Summary: "Preview the creation of a slot",
+	Method: get, Path: "/new-slot", May: cluster.MayManageSlots, Reach: Network,
+}, PreviewSlotRequest{Label: "payments"})
+
+// PreviewSlotRequest is the request of PreviewSlot.
+type PreviewSlotRequest struct {
+	Label  string `query:"label" json:"-"`  // The label of the slot.
+	Module string `query:"module" json:"-"` // The name of the PKCS#11 module.
+	Serial string `query:"serial" json:"-"` // The serial number of an existing token.
+}
+
+// CreateSlot gives this node a token in a slot: a new one, or the existing one that serial names.
+// Call it on each node that is to have the slot.
+//
+// The mode is "generated", "manual" or, for an existing token, "kept". Manual mode and existing
+// tokens need the code, in base64. If the request must be confirmed, the error lists the fields to set.
+var CreateSlot = declare[CreateSlotResponse](Spec{
+	Name: "CreateSlot", Summary: "Create a slot on this node",
+	Method: post, Path: "/slots", May: cluster.MayManageSlots, Reach: Network,
+}, slots.NewSlot{Label: "payments", Mode: cluster.Generated})
+
+// CreateSlotResponse is the response of CreateSlot.
+type CreateSlotResponse struct {
+	slots.View
+	Resumed string `json:"resumed,omitempty"` // What has come back with a removed token, for people.
+}
+
+// RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
+var RemoveSlot = declare[slots.Leaving](Spec{
+	Name: "RemoveSlot", Summary: "Remove a slot from this node",
+	Method: post, Path: "/slots/:label/remove", May: cluster.MayManageSlots, Reach: Network,
+}, RemoveSlotRequest{SlotRef: exampleSlot, Confirm: true})
+
+// RemoveSlotRequest is the request of RemoveSlot.
+type RemoveSlotRequest struct {
+	SlotRef
+	Confirm bool `json:"confirm,omitzero"` // Remove it even if something is lost, such as a key that no other node has.
+}
+
+// ForgetSlot deletes what the cluster remembers of the removed slots and tokens with a label, and
+// returns it. No token and no key is deleted.
+var ForgetSlot = declare[[]slots.Removed](Spec{
+	Name: "ForgetSlot", Summary: "Forget the guards of removed tokens",
+	Method: post, Path: "/slots/:label/forget", May: cluster.MayManageCodes, Reach: Network,
+}, ForgetSlotRequest{SlotRef: exampleSlot, Confirm: true})
+
+// ForgetSlotRequest is the request of ForgetSlot.
+type ForgetSlotRequest struct {
+	SlotRef
+	Confirm bool `json:"confirm,omitzero"` // Accept that tokens and keys can come back without their security level, uses and accounts.
+}
+
+// AdmitToken admits a node's token to a slot whose code people have on other nodes. Until then, no
+// keys are copied to or from that token.
+var AdmitToken = declare[cluster.Seat](Spec{
+	Name: "AdmitToken", Summary: "Admit a token to a slot",
+	Method: post, Path: "/slots/:label/admit", May: cluster.MayManageCodes, Reach: Network,
+}, AdmitTokenRequest{SlotRef: exampleSlot, Node: "node2"})
+
+// AdmitTokenRequest is the request of AdmitToken.
+type AdmitTokenRequest struct {
+	SlotRef
+	Node string `json:"node"` // The node with the token.
+}
+
 // SetLevel sets the security level of a node's token. A key is never copied to a token of a lower level.
 var SetLevel = declare[cluster.Seat](Spec{
 	Name: "SetLevel", Summary: "Set the security level of a token",
@@ -31,3 +102,72 @@ type SetLevelRequest struct {
 	Node  string `json:"node,omitzero"`  // The node with the token. The default is this node.
 	Level int    `json:"level,omitzero"` // From 1 to 3, or 0 for none.
 }
+
+// TestSlot tests again whether keys can be copied to and from this node's token. The slot must be
+// active. The test restarts the token's module and leaves nothing on the token.
+var TestSlot = declare[modules.SlotTest](Spec{
+	Name: "TestSlot", Summary: "Test what the HSM allows",
+	Method: post, Path: "/slots/:label/test", May: cluster.MayManageSlots, Reach: Network,
+}, exampleSlot)
+
+// GetSlotAccess returns who can use or obtain the keys of a slot, also of a removed one.
+var GetSlotAccess = declare[whocan.Answer](Spec{
+	Name: "GetSlotAccess", Summary: "Show who can use the keys of a slot",
+	Method: get, Path: "/slots/:label/access", May: cluster.MayView, Reach: Network,
+}, exampleSlot)
+
+// GetSlotUses returns what a slot may be used for, and by which accounts.
+var GetSlotUses = declare[cluster.Partition](Spec{
+	Name: "GetSlotUses", Summary: "Get the uses of a slot",
+	Method: get, Path: "/slots/:label/uses", May: cluster.MayView, Reach: Network,
+}, exampleSlot)
+
+// SetSlotUses changes what a slot may be used for, and by which accounts. Fields that are left out
+// stay as they are. Programs that use the token through PKCS#11 are not restricted.
+var SetSlotUses = declare[cluster.Partition](Spec{
+	Name: "SetSlotUses", Summary: "Change the uses of a slot",
+	Method: put, Path: "/slots/:label/uses", May: cluster.MayManageCodes, Reach: Network,
+}, SetSlotUsesRequest{SlotRef: exampleSlot, Name: new("Payments 2026"), Uses: &[]string{"new-other", "other"}})
+
+// SetSlotUsesRequest is the request of SetSlotUses.
+type SetSlotUsesRequest struct {
+	SlotRef
+	Name     *string   `json:"name,omitzero"`     // The display name.
+	Uses     *[]string `json:"uses,omitzero"`     // All allowed uses, of new-ca, new-ocsp, new-other, ca, ocsp, other and escrow.
+	Accounts *string   `json:"accounts,omitzero"` // Which accounts may work with the keys: "all", "selected" or "none".
+	Selected *[]string `json:"selected,omitzero"` // The names of the accounts, with "selected".
+	Version  *uint64   `json:"version,omitzero"`  // Make the change only if the settings still have this version.
+}
+
+// GetSyncPolicy returns how the keys of a slot are synchronized, and how many are missing on nodes.
+var GetSyncPolicy = declare[keysync.SlotSync](Spec{
+	Name: "GetSyncPolicy", Summary: "Get the synchronization policy of a slot",
+	Method: get, Path: "/slots/:label/sync", May: cluster.MayView, Reach: Network,
+}, exampleSlot)
+
+// SetSyncPolicy changes how the keys of a slot are synchronized, and returns the same as GetSyncPolicy.
+// Fields that are left out stay as they are. A dry run returns what would happen to the keys instead.
+var SetSyncPolicy = declare[SetSyncPolicyResponse](Spec{
+	Name: "SetSyncPolicy", Summary: "Change the synchronization policy of a slot",
+	Method: put, Path: "/slots/:label/sync", May: cluster.MayManageSlots, Reach: Network,
+}, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(cluster.Automatic), Most: new(50)})
+
+// SetSyncPolicyRequest is the request of SetSyncPolicy.
+type SetSyncPolicyRequest struct {
+	SlotRef
+	Mode           *string   `json:"mode,omitzero"`            // How keys are copied: "automatic", "approval", "manual" or "device".
+	Nodes          *[]string `json:"nodes,omitzero"`           // The participating nodes. An empty list means all that have a token in the slot.
+	Types          *[]string `json:"types,omitzero"`           // The types of keys that are copied automatically, such as "RSA". An empty list means all.
+	Most           *int      `json:"most,omitzero"`            // If a node lacks more keys than this, they wait for release. With 0 there is no limit.
+	Seal           *bool     `json:"seal,omitzero"`            // Make a key not extractable once all participating nodes have it. That cannot be undone.
+	BackupFirst    *bool     `json:"backup_first,omitzero"`    // Seal a key only once a stored backup restores it.
+	Ready          *int      `json:"ready,omitzero"`           // How many nodes must have a key before it counts as ready. With 0, all participating nodes must.
+	Data           *bool     `json:"data,omitzero"`            // Also copy public data objects, in automatic mode.
+	Certificates   *bool     `json:"certificates,omitzero"`    // Also copy certificates that belong to no key, in automatic mode.
+	DeletionsAfter *int      `json:"deletions_after,omitzero"` // Seconds after which the other nodes delete a key that a program has deleted on one. With 0 they keep it.
+	Version        *uint64   `json:"version,omitzero"`         // Make the change only if the policy still has this version.
+	DryRun         bool      `json:"dry_run,omitzero"`         // Change nothing, and return what would happen.
+}
+
+// SetSyncPolicyResponse is the new policy, or the result of a dry run.
+type SetSyncPolicyResponse = Either[keysync.SlotSync, keysync.Foresight]

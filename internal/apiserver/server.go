@@ -69,7 +69,7 @@ func allRoutes() []route {
 		statusRoutes(),
 
 		// Slots and their codes.
-		slotRoutes(),
+		hsmRoutes(), slotRoutes(), codeRoutes(), custodyRoutes(), applicationRoutes(), signingClientRoutes(),
 
 		// Keys and backups.
 

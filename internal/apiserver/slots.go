@@ -4,15 +4,32 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 func slotRoutes() []route {
 	return []route{
 		handle(api.ListSlots, listSlots),
+		handle(api.PreviewSlot, previewSlot),
+		handle(api.CreateSlot, createSlot),
+		handle(api.RemoveSlot, removeSlot),
+		handle(api.ForgetSlot, forgetSlot),
+		handle(api.AdmitToken, admitToken),
 		handle(api.SetLevel, setLevel),
+		handle(api.TestSlot, testSlot),
+		handle(api.GetSlotAccess, getSlotAccess),
+		handle(api.GetSlotUses, getSlotUses),
+		handleObject(api.SetSlotUses, findSlotUses, setSlotUses),
+		handle(api.GetSyncPolicy, getSyncPolicy),
+		handleObject(api.SetSyncPolicy, findSyncPolicy, setSyncPolicy),
 	}
 }
 
@@ -25,6 +42,124 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 	return r, nil
 }
 
+func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {
+	if err := c.authorize(cluster.MayManageSlots, cmp.Or(strings.TrimSpace(q.Label), cluster.AnySlot)); err != nil {
+		return slots.Return{}, err
+	}
+	return c.m.Slots.Return(c.ctx, slots.NewSlot{Label: q.Label, Module: q.Module, Serial: q.Serial}), nil
+}
+
+func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
+	n.Label = strings.TrimSpace(n.Label)
+	if err := c.authorize(cluster.MayManageSlots, n.Label); err != nil {
+		return api.CreateSlotResponse{}, err
+	}
+	if n.Serial == "" && !c.m.Slots.Return(c.ctx, n).KeepsCode { // for an existing token, the default depends on its keys
+		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.m.State(), n.Label))
+	}
+	v, err := c.slotAfter(n.Label, c.m.Slots.Create(c.ctx, c.actor, n))
+	if err != nil {
+		return api.CreateSlotResponse{}, err
+	}
+	return api.CreateSlotResponse{View: v, Resumed: slots.Resumed(c.m.State(), n.Label, c.m.Name())}, nil
+}
+
+// slotAfter returns a slot of this node after an action on it, or the error of that action.
+func (c *call) slotAfter(label string, err error) (slots.View, error) {
+	if err != nil {
+		return slots.View{}, err
+	}
+	return c.m.Slots.One(label)
+}
+
+func removeSlot(c *call, q api.RemoveSlotRequest) (slots.Leaving, error) {
+	return c.m.Slots.Remove(c.ctx, c.actor, q.Slot, q.Confirm)
+}
+
+func forgetSlot(c *call, q api.ForgetSlotRequest) ([]slots.Removed, error) {
+	return c.m.Slots.Forget(c.ctx, c.actor, q.Slot, q.Confirm)
+}
+
+func admitToken(c *call, q api.AdmitTokenRequest) (cluster.Seat, error) {
+	return c.m.Slots.Admit(c.ctx, c.actor, q.Slot, q.Node)
+}
+
 func setLevel(c *call, q api.SetLevelRequest) (cluster.Seat, error) {
 	return c.m.Slots.SetLevel(c.ctx, c.actor, q.Slot, cmp.Or(q.Node, c.m.Name()), q.Level)
+}
+
+func testSlot(c *call, q api.SlotRef) (modules.SlotTest, error) {
+	return c.m.Modules.TestSlot(c.ctx, c.actor, q.Slot)
+}
+
+func getSlotAccess(c *call, q api.SlotRef) (whocan.Answer, error) {
+	s := c.situation()
+	if _, ok := s.State.Slots[q.Slot]; !ok && len(c.m.Slots.Removed(q.Slot)) == 0 {
+		return whocan.Answer{}, httperr.NotFound("there is no slot %q in this cluster", q.Slot)
+	}
+	return s.WhoCan().Slot(q.Slot), nil
+}
+
+// getSlotUses fills in the defaults of a slot whose uses were never set.
+func getSlotUses(c *call, q api.SlotRef) (cluster.Partition, error) {
+	slot, ok := c.m.State().Slots[q.Slot]
+	if !ok {
+		return cluster.Partition{}, httperr.NotFound("there is no such slot in this cluster")
+	}
+	p := slot.Partition
+	if p.Version == 0 {
+		p.Uses = slices.DeleteFunc(cluster.Uses(), func(use string) bool { return !p.Allows(use) })
+	}
+	p.Uses, p.Selected, p.Accounts = orEmpty(p.Uses), orEmpty(p.Selected), cmp.Or(p.Accounts, cluster.AllAccounts)
+	return p, nil
+}
+
+func findSlotUses(c *call, q api.SetSlotUsesRequest) (cluster.Partition, error) {
+	return getSlotUses(c, q.SlotRef)
+}
+
+func setSlotUses(c *call, p cluster.Partition, q api.SetSlotUsesRequest) (cluster.Partition, error) {
+	setIfGiven(&p.Name, q.Name)
+	setIfGiven(&p.Uses, q.Uses)
+	setIfGiven(&p.Accounts, q.Accounts)
+	if p.Accounts != cluster.SelectedAccounts {
+		p.Selected = nil
+	}
+	setIfGiven(&p.Selected, q.Selected)
+	setIfGiven(&p.Version, q.Version)
+	change := &cluster.SetPartition{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
+	if _, err := c.m.Slots.SetPartition(c.ctx, c.actor, change); err != nil {
+		return cluster.Partition{}, err
+	}
+	return getSlotUses(c, q.SlotRef)
+}
+
+func getSyncPolicy(c *call, q api.SlotRef) (keysync.SlotSync, error) { return c.m.Sync.Policy(q.Slot) }
+
+func findSyncPolicy(c *call, q api.SetSyncPolicyRequest) (keysync.SlotSync, error) {
+	return getSyncPolicy(c, q.SlotRef)
+}
+
+func setSyncPolicy(c *call, current keysync.SlotSync, q api.SetSyncPolicyRequest) (api.SetSyncPolicyResponse, error) {
+	p := current.SyncPolicy
+	setIfGiven(&p.Mode, q.Mode)
+	setIfGiven(&p.Nodes, q.Nodes)
+	setIfGiven(&p.Types, q.Types)
+	setIfGiven(&p.Most, q.Most)
+	setIfGiven(&p.Seal, q.Seal)
+	p.BackupFirst = p.BackupFirst && p.Seal
+	setIfGiven(&p.BackupFirst, q.BackupFirst)
+	setIfGiven(&p.Ready, q.Ready)
+	setIfGiven(&p.Data, q.Data)
+	setIfGiven(&p.Certificates, q.Certificates)
+	setIfGiven(&p.Deletions, q.DeletionsAfter)
+	if q.DryRun {
+		foresight, err := c.m.Sync.Foresee(q.Slot, p)
+		return api.SetSyncPolicyResponse{Second: &foresight}, err
+	}
+	if err := c.m.Sync.SetPolicy(c.ctx, c.actor, q.Slot, p, cmp.Or(q.Version, &current.Version)); err != nil {
+		return api.SetSyncPolicyResponse{}, err
+	}
+	changed, err := getSyncPolicy(c, q.SlotRef)
+	return api.SetSyncPolicyResponse{First: &changed}, err
 }

@@ -4,11 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/slots"
 )
 
 // A client makes the demo's API calls to one daemon.
@@ -38,28 +36,6 @@ func (c client) firstCode(ctx context.Context) (string, error) {
 	var resp struct{ Code string }
 	err := c.api.Do(ctx, http.MethodPost, "/first-code", struct{}{}, &resp)
 	return resp.Code, err
-}
-
-type listSlotsResponse struct {
-	Here  []slots.View `json:"here"`
-	Slots []struct {
-		Label string                  `json:"label"`
-		Seats map[string]cluster.Seat `json:"seats"`
-	} `json:"slots"`
-}
-
-func (c client) listSlots(ctx context.Context) (listSlotsResponse, error) {
-	var resp listSlotsResponse
-	err := c.api.Do(ctx, http.MethodGet, "/slots", nil, &resp)
-	return resp, err
-}
-
-func (c client) createSlot(ctx context.Context, s slots.NewSlot) error {
-	return c.api.Do(ctx, http.MethodPost, "/slots", s, nil)
-}
-
-func (c client) activateSlot(ctx context.Context, label string, code []byte) error {
-	return c.api.Do(ctx, http.MethodPost, "/slots/"+label+"/activate", map[string][]byte{"code": code}, nil)
 }
 
 func (c client) coverage(ctx context.Context) ([]coverage.KeyCoverage, error) {

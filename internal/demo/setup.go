@@ -61,7 +61,7 @@ func (c *Cluster) JoinNodes(ctx context.Context) error {
 func (c *Cluster) OpenSlots(ctx context.Context) error {
 	c.closed = map[seat]bool{}
 	for _, n := range c.Nodes {
-		list, err := n.api.listSlots(ctx)
+		list, err := api.ListSlots.Call(ctx, n.api.api, api.None{})
 		if err != nil {
 			return err
 		}
@@ -73,10 +73,10 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 			v, ok := here[s.Label]
 			switch {
 			case !ok:
-				err = n.api.createSlot(ctx, s)
+				_, err = api.CreateSlot.Call(ctx, n.api.api, s)
 			case v.State == cluster.Active:
 			case v.Mode == cluster.Manual && s.Label == ManualSlot:
-				err = n.api.activateSlot(ctx, s.Label, []byte(c.secrets.PIN))
+				_, err = api.ActivateSlot.Call(ctx, n.api.api, api.CodeRequest{SlotRef: api.SlotRef{Slot: s.Label}, Code: []byte(c.secrets.PIN)})
 			case v.Mode != cluster.Generated:
 				err = errors.New("its code was changed")
 			}
@@ -104,7 +104,7 @@ func (c *Cluster) AwaitSlots(ctx context.Context) error {
 
 // slotsReady reports whether n sees the slots as AwaitSlots requires.
 func (c *Cluster) slotsReady(ctx context.Context, n *Node) bool {
-	list, err := n.api.listSlots(ctx)
+	list, err := api.ListSlots.Call(ctx, n.api.api, api.None{})
 	if err != nil {
 		return false
 	}

@@ -22,6 +22,12 @@ const (
 
 	// TransferTimeout is how long an upload or a download may take: a package of 64 MiB at 1 Mbit/s.
 	TransferTimeout = 10 * time.Minute
+
+	// ModuleTimeout is how long a request may take that loads a PKCS#11 library.
+	ModuleTimeout = time.Minute
+
+	// RestartTimeout is longer than the node lets the restart of an application take. A rollout in Kubernetes takes minutes.
+	RestartTimeout = 6 * time.Minute
 )
 
 // UnescapeParams decodes the parameters of the path. Echo leaves them escaped if the escaped path

@@ -123,6 +123,15 @@ func (a *Apps) List() []cluster.App {
 	return list
 }
 
+// Get returns the application with a name.
+func (a *Apps) Get(name string) (cluster.App, error) {
+	app, ok := a.h.State().Apps[name]
+	if !ok {
+		return app, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no application %q", name)}
+	}
+	return app, nil
+}
+
 // Using names the applications of this node that use a slot and can be restarted.
 func (a *Apps) Using(slot string) []string {
 	names := []string{}

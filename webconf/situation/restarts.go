@@ -4,11 +4,45 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
 )
+
+// An AppState is the state of an application on one node, with its last restart there.
+type AppState struct {
+	Node       string
+	Waits      string    // what its restart is waiting for
+	Again      time.Time // when a failed restart is repeated; known only for this node
+	Hold       apps.Hold // why a restart that is due is postponed
+	Restarting bool      // the node has the turn
+	cluster.Run
+}
+
+// AppStates returns the state of an application on each node where it runs or was restarted.
+func (v *Situation) AppStates(a cluster.App) []AppState {
+	var list []AppState
+	for _, name := range v.Names() {
+		run, ran := a.Runs[name]
+		if !a.On(name) && !ran {
+			continue
+		}
+		s := AppState{Node: name, Run: run, Hold: v.AppHolds[a.Name][name], Restarting: a.HasTurn(name, v.Now)}
+		if a.On(name) && a.Restart.Kind != cluster.RestartNone {
+			s.Waits = apps.AppWaits(v.State, a.Name, name)
+		}
+		if name == v.Node { // known better here than by the cluster
+			if s.Waits = v.AppWaits[a.Name]; s.Waits == "" {
+				s.Again = v.AppAgain[a.Name]
+			}
+		}
+		list = append(list, s)
+	}
+	return list
+}
 
 // stoppedRestarts lists applications whose restart is postponed until something is fixed, with one problem for each cause.
 func (v *Situation) stoppedRestarts() []Problem {

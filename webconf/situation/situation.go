@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -150,6 +151,17 @@ func (v *Situation) Silent() []string {
 	return slices.DeleteFunc(v.Names(), func(n string) bool { return v.Seen[n].Answers })
 }
 
+// NeedsOf returns what a node is waiting for from custodians, or nothing if it does not answer.
+func (v *Situation) NeedsOf(name string) []acts.ShareNeed {
+	if name == v.Node {
+		return v.Needs
+	}
+	if !v.Seen[name].Answers {
+		return nil
+	}
+	return v.Seen[name].Health.Needs
+}
+
 // Votes are those of the cluster, and of how many this node has an answer.
 func (v *Situation) Votes() coverage.Votes {
 	return coverage.CountVotes(v.Status.Voters, func(name string) bool { return v.Seen[name].Answers })
@@ -277,3 +289,8 @@ const (
 	// mostNamed is how many nodes or slots a sentence names; others are counted.
 	mostNamed = 5
 )
+
+// WhoCan returns what is needed to find out who can use a key.
+func (v *Situation) WhoCan() whocan.Moment {
+	return whocan.Moment{State: v.State, Now: v.Now, Offline: v.Silent()}
+}

@@ -1,0 +1,72 @@
+package api
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/apps"
+)
+
+// ListApplications returns the programs that use slots, ordered by name.
+var ListApplications = declare[[]cluster.App](Spec{
+	Name: "ListApplications", Summary: "List applications",
+	Method: get, Path: "/applications", May: cluster.MayView, Reach: Network,
+}, Page{})
+
+// GetApplication returns an application with its state on each node.
+var GetApplication = declare[GetApplicationResponse](Spec{
+	Name: "GetApplication", Summary: "Get an application",
+	Method: get, Path: "/applications/:name", May: cluster.MayView, Reach: Network,
+}, exampleApplication)
+
+// GetApplicationResponse is the response of GetApplication.
+type GetApplicationResponse struct {
+	cluster.App
+	States map[string]ApplicationState `json:"states"`          // By the name of the node.
+	Files  []apps.CodeFile             `json:"files,omitempty"` // The files with its codes on this node.
+}
+
+// An ApplicationState says why an application has not been restarted on a node yet.
+type ApplicationState struct {
+	Waits string    `json:"waits_for,omitempty"` // What the restart is waiting for.
+	Again time.Time `json:"again,omitzero"`      // When a failed restart is repeated. It is known only for this node.
+	Hold  apps.Hold `json:"postponed,omitzero"`  // Why a restart that is due is postponed.
+}
+
+// PutApplication adds an application, or replaces all its settings. With a version, it does so only if the
+// application still has that version. The fields runs and turns are ignored.
+var PutApplication = declare[cluster.App](Spec{
+	Name: "PutApplication", Summary: "Add or change an application",
+	Method: put, Path: "/applications/:name", May: cluster.MayManageApps, Reach: Network,
+}, PutApplicationRequest{
+	ApplicationRef: exampleApplication,
+	App:            cluster.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: cluster.Restart{Kind: cluster.RestartSystemd, Target: "nginx.service"}},
+})
+
+// PutApplicationRequest is the request of PutApplication.
+type PutApplicationRequest struct {
+	ApplicationRef
+	cluster.App
+	Name *string `json:"name,omitzero"` // If present, it must be the name in the path.
+}
+
+// RemoveApplication removes an application from Keyferry. The program itself is not changed.
+var RemoveApplication = declare[None](Spec{
+	Name: "RemoveApplication", Summary: "Remove an application",
+	Method: del, Path: "/applications/:name", May: cluster.MayManageApps, Reach: Network,
+}, exampleApplication)
+
+// RestartApplication restarts an application on this node now, without waiting for its slots or for other
+// nodes. That can take minutes. If the restart was tried and has failed, the status is 200 and ok is false.
+var RestartApplication = declare[acts.RestartResult](Spec{
+	Name: "RestartApplication", Summary: "Restart an application on this node",
+	Method: post, Path: "/applications/:name/restart", May: cluster.MayRestartApps, Reach: Network,
+}, exampleApplication)
+
+// ApplicationRef names an application.
+type ApplicationRef struct {
+	Application string `path:"name" json:"-"` // The name of the application.
+}
+
+var exampleApplication = ApplicationRef{Application: "nginx"}

@@ -1,0 +1,37 @@
+package apiserver
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+func signingClientRoutes() []route {
+	return []route{
+		handle(api.ListSigningClients, listSigningClients),
+		handle(api.AddSigningClient, addSigningClient),
+		handle(api.ResumeSigningClient, resumeSigningClient),
+		handle(api.RevokeSigningClient, revokeSigningClient),
+	}
+}
+
+func listSigningClients(c *call, p api.Page) ([]cluster.SigningClient, error) {
+	return paginate(c, p, c.m.Signing.Clients(), func(s cluster.SigningClient) string { return s.Name })
+}
+
+func addSigningClient(c *call, q signing.NewClient) (r api.AddSigningClientResponse, err error) {
+	if r.Added, err = c.m.Signing.Add(c.ctx, c.actor, q); r.Token != "" { // it is shown now or never
+		r.Pending, err = pending(err)
+		r.Waits = words.Sentence(r.Waits)
+	}
+	return r, err
+}
+
+func resumeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
+	return api.None{}, c.m.Signing.Resume(c.ctx, c.actor, q.Name)
+}
+
+func revokeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
+	return api.None{}, c.m.Signing.Revoke(c.ctx, c.actor, q.Name)
+}
