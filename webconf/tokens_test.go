@@ -2,16 +2,22 @@ package webconf
 
 import (
 	"errors"
+	"fmt"
 	"html"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -59,6 +65,25 @@ func (a *appliance) age(t *testing.T, b *browser) {
 	}
 }
 
+// runExample runs the curl command of the page that shows the token "ci".
+func runExample(t *testing.T, page reply, secret, ca string) string {
+	t.Helper()
+	hsmtest.Tool(t, "curl")
+	dir := t.TempDir()
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, "ci.token"), []byte(secret+"\r\n"), 0o600),
+		os.WriteFile(filepath.Join(dir, "owner.pem"), []byte(ca), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	script := regexp.MustCompile(`(?s)Example with curl"><code>(.*?)</code>`).FindStringSubmatch(page.body)[1]
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", html.UnescapeString(script))
+	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")} // no proxy
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Errorf("%s: %v", script, err)
+	}
+	return string(out)
+}
+
 func TestTokenPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
@@ -81,6 +106,9 @@ func TestTokenPages(t *testing.T) {
 		actor, err := authenticate(secret)
 		if err != nil || actor.Name != "carl" || made.header.Get("Cache-Control") != "no-store" {
 			t.Fatalf("the token is of %+v (%v), on a page with %v", actor, err, made.header)
+		}
+		if out := runExample(t, made, secret, carl.get("/identity/owner.pem").body); !strings.Contains(out, `"node1"`) {
+			t.Errorf("the example with curl prints %s", out)
 		}
 		create(carl, "ci").wants(t, http.StatusUnprocessableEntity, "already")
 		if _, err := a.Cluster.Apply(t.Context(), &cluster.PutAccount{Name: "x", Hash: weakHash(), New: true}, actor); !errors.Is(err, cluster.Denied) {
@@ -161,13 +189,38 @@ func TestTokenPages(t *testing.T) {
 		if _, err := authenticate(secret); !errors.Is(err, authn.ErrTokenUnknown) {
 			t.Fatalf("before approval: %v", err)
 		}
-		request := regexp.MustCompile(`/approvals/(\w+)`).FindStringSubmatch(made.body)
-		shown := alice.get(request[0])
+		request := regexp.MustCompile(`/approvals/\w+`).FindString(made.body)
+		shown := alice.get(request)
 		shown.wants(t, http.StatusOK, "API token waits.")
 		lacks(t, shown, secret)
-		alice.post(request[0]+"/approve", "hash", a.State().Approvals[request[1]].Hash, "password", testPassword).wants(t, http.StatusSeeOther)
+		alice.approves(request).wants(t, http.StatusSeeOther)
 		if _, err := authenticate(secret); err != nil {
 			t.Errorf("after approval: %v", err)
+		}
+	})
+
+	t.Run("socket", func(t *testing.T) {
+		s := newSocket(t, a.web)
+		q := api.CreateTokenRequest{Credentials: api.Credentials{Account: "carl", Password: testPassword}, TokenRequest: authn.TokenRequest{Name: "socket"}}
+		var made api.CreateTokenResponse
+		if s.ask(post, "/tokens", q, http.StatusAccepted, &made); made.Secret == "" || made.Approval == "" {
+			t.Errorf("under a policy: %+v", made.Pending)
+		}
+		// guess returns the first refusal that is not about the password.
+		guess := func(account func(try int) string) string {
+			for try := range 10 * authn.TryBurst {
+				body := fmt.Sprintf(`{"account": %q, "password": "wrong", "name": "x"}`, account(try))
+				if r := s.send(post, "/tokens", api.JSON, strings.NewReader(body)); r.status != http.StatusUnauthorized {
+					return s.refused(r, http.StatusTooManyRequests, string(api.Throttled))
+				}
+			}
+			return "none"
+		}
+		if refusal := guess(func(int) string { return "carl" }); !strings.Contains(refusal, "account is locked") {
+			t.Errorf("guesses at one account: %s", refusal)
+		}
+		if refusal := guess(func(try int) string { return fmt.Sprint("nobody", try) }); !strings.Contains(refusal, "too many attempts") {
+			t.Errorf("guesses at many accounts: %s", refusal)
 		}
 	})
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/config"
 	"github.com/pquerna/otp/totp"
 )
 
@@ -70,6 +71,29 @@ func TestTokenCommands(t *testing.T) {
 	fails("-o must be", password, create("other", "-o", "yaml")...)
 	fails("--days must be", password, create("other", "--days", "0")...)
 
+	cfg, err := config.Read(n.conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	owner := filepath.Join(cfg.DataDir, "owner.pem")
+	remote := func(in string, args ...string) (string, error) {
+		var out strings.Builder
+		args = append(args, "--url", "https://"+n.console(), "--token-file", file, "--ca-file", owner)
+		err := newApp(strings.NewReader(in), &out, io.Discard).run(t.Context(), args)
+		return out.String(), err
+	}
+	for _, command := range []string{"whoami", "list"} {
+		if out, err := remote("", "tokens", command); err != nil || !strings.Contains(out, made.ID) || strings.Contains(out, "crypto-officer") {
+			t.Errorf("tokens %s with an auditor's token: %v\n%s", command, err, out)
+		}
+	}
+	if _, err := remote(password, create("remote")...); api.CodeOf(err) != api.NotOnNetwork {
+		t.Errorf("a token creates a token: %v", err)
+	}
+	if _, err := remote("", "tokens", "revoke", "ci"); api.CodeOf(err) != api.NotFound {
+		t.Errorf("a token revokes another: %v", err)
+	}
+
 	secret := setUpOneTimePasswords(t, n, "robot", password)
 	code, err := totp.GenerateCode(secret, time.Now().Add(30*time.Second))
 	if err != nil {
@@ -81,7 +105,12 @@ func TestTokenCommands(t *testing.T) {
 
 	fails("looks like the secret", "", "tokens", "revoke", strings.TrimSpace(printed))
 	n.must("", "tokens", "revoke", "ci")
-	n.must("", "tokens", "revoke", made.ID)
+	if _, err := remote("", "tokens", "revoke", made.ID); err != nil {
+		t.Errorf("a token revokes itself: %v", err)
+	}
+	if _, err := remote("", "tokens", "whoami"); api.CodeOf(err) != api.Unauthenticated {
+		t.Errorf("a revoked token: %v", err)
+	}
 	fails("revoked already", "", "tokens", "revoke", "ci")
 	var left []authn.Token
 	if decode(&left, "", "tokens", "list"); len(left) != 1 || left[0].Name != "second" {
