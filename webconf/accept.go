@@ -70,34 +70,3 @@ func acceptKeys(c *call) error {
 	}
 	return c.done("/coverage", fmt.Sprintf("Accepted: %s %s there.", words.Plural(len(keys), "key"), map[bool]string{true: "stays", false: "stay"}[len(keys) == 1]))
 }
-
-func apiAcceptKey(c *call, q struct {
-	Reason string `json:"reason"`
-}) (any, error) {
-	return c.decideKey(func(slot, fp string) error {
-		return c.m.Keys.Accept(c.Request().Context(), c.actor, slot, fp, q.Reason)
-	})
-}
-
-func apiReportKeyAgain(c *call) (any, error) {
-	return c.decideKey(func(slot, fp string) error {
-		return c.m.Keys.ReportAgain(c.Request().Context(), c.actor, slot, fp)
-	})
-}
-
-// decideKey does what somebody has decided about the key of the address, and answers with what is known of it then.
-func (c *call) decideKey(do func(slot, fingerprint string) error) (any, error) {
-	slot, fp, err := c.findKey()
-	if err != nil {
-		return nil, err
-	}
-	if err := do(slot, fp); err != nil {
-		return nil, err
-	}
-	for _, k := range c.m.Keys.Coverage() {
-		if k.Slot == slot && k.Key.Fingerprint == fp {
-			return k, nil
-		}
-	}
-	return nothing{}, nil // it has gone in the meantime
-}

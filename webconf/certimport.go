@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -84,40 +83,4 @@ func newConfirmPage(v confirmView, back string) page {
 		v.Replaces = v.Before.SHA256
 	}
 	return page{Name: "certconfirm", Title: "Confirm change of certificate", Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}, {"Certificate", back}}, Data: v}
-}
-
-// inAPI gives the refusal of an unconfirmed import its own code, and names the way out.
-func inAPI(err error) error {
-	if u, ok := errors.AsType[*issuing.Unconfirmed](err); ok {
-		return httperr.New(http.StatusConflict, api.Unconfirmed, `%w. To proceed, repeat it with --confirm, or with "confirm": true in the API`, u)
-	}
-	return err
-}
-
-func apiImportCertificate(c *call, q struct {
-	File []byte `json:"file"` // as the CA sent it
-	issuing.Consent
-}) (issuing.Status, error) {
-	slot, fp, err := c.findKey()
-	if err == nil {
-		err = c.m.Issuing.ImportWith(c.Request().Context(), c.actor, slot, fp, q.File, q.Consent)
-	}
-	if err != nil {
-		return issuing.Status{}, inAPI(err)
-	}
-	return apiCertificate(c)
-}
-
-func apiPutCertificateBack(c *call, q struct {
-	SHA256 string `json:"sha256"` // of an earlier certificate
-	issuing.Consent
-}) (issuing.Status, error) {
-	slot, fp, err := c.findKey()
-	if err == nil {
-		err = c.m.Issuing.PutBack(c.Request().Context(), c.actor, slot, fp, q.SHA256, q.Consent)
-	}
-	if err != nil {
-		return issuing.Status{}, inAPI(err)
-	}
-	return apiCertificate(c)
 }

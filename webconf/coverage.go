@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -261,13 +260,5 @@ func (v coverageView) First() int { return (v.Page-1)*coverageRows + 1 }
 func (v coverageView) Last() int  { return v.First() + len(v.Rows) - 1 }
 
 func (c *call) coverageFilter() (situation.KeyFilter, error) {
-	f := situation.KeyFilter{Slot: c.QueryParam("slot"), Show: c.QueryParam("show"), Node: c.QueryParam("node"), Text: strings.TrimSpace(c.QueryParam("text"))}
-	if !slices.ContainsFunc(situation.KeyChoices, func(choice situation.KeyChoice) bool { return choice.Word == f.Show }) {
-		var known []string
-		for _, choice := range situation.KeyChoices[1:] {
-			known = append(known, choice.Word)
-		}
-		return f, httperr.Invalid("coverage cannot show %q; there are %s", f.Show, words.And(known))
-	}
-	return f, nil
+	return situation.NewKeyFilter(c.QueryParam("slot"), c.QueryParam("show"), c.QueryParam("node"), c.QueryParam("text"))
 }

@@ -9,35 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
-
-// apiCoverage looks at the open slots of this node first: a script that has just made a key wants to see
-// it.
-func apiCoverage(c *call) ([]coverage.KeyCoverage, error) {
-	f, err := c.coverageFilter()
-	if err != nil {
-		return nil, err
-	}
-	state := c.m.State()
-	if _, ok := state.Slots[f.Slot]; !ok && f.Slot != "" { // where a program would take no keys for good news
-		return nil, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", f.Slot)}
-	}
-	if _, ok := state.Nodes[f.Node]; !ok && f.Node != "" {
-		return nil, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no node %q is a member of this cluster", f.Node)}
-	}
-	for _, s := range c.m.Slots.Here() {
-		if s.State != cluster.Active || f.Slot != "" && s.Label != f.Slot {
-			continue
-		}
-		if err := c.m.Keys.Look(c.Request().Context(), s.Label); err != nil {
-			c.srv.log.Warn("the keys of a slot cannot be listed", "slot", s.Label, "error", err)
-		}
-	}
-	return f.Of(c.m.Keys.Coverage()), nil
-}
 
 // attached names the file that an answer is kept in.
 func (c *call) attached(kind, ending string, s *situation.Situation) {

@@ -74,18 +74,3 @@ func (f frame) SlotActive(slot, node string) bool {
 func destroyedPage(c *call) error {
 	return c.show(page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}}, Data: c.m.Keys.Destroyed()})
 }
-
-func apiDestroyKey(c *call, q struct {
-	Label  string `json:"label"` // of the key, so that nobody destroys another than they think
-	Reason string `json:"reason,omitempty"`
-}) (cluster.Destruction, error) {
-	slot, fp, err := c.findKey()
-	if err != nil {
-		return cluster.Destruction{}, err
-	}
-	err = c.m.Keys.Destroy(c.Request().Context(), c.actor, slot, fp, q.Label, q.Reason)
-	d, _ := c.m.State().Destruction(slot, fp)
-	return d, err
-}
-
-func apiDestroyed(c *call) ([]cluster.Destruction, error) { return c.m.Keys.Destroyed(), nil }

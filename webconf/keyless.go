@@ -1,10 +1,8 @@
 package webconf
 
 import (
-	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -37,13 +35,4 @@ func newKeylessView(s *situation.Situation, slot string) keylessView {
 		v.Rows = append(v.Rows, keylessRow{c, newDataRow(keysync.DataObject{Nodes: c.Nodes, Reasons: c.Reasons})})
 	}
 	return v
-}
-
-// apiKeyless lists the certificates that belong to no key.
-func apiKeyless(c *call) ([]keysync.KeylessCertificate, error) {
-	s, slot := c.m.State(), c.QueryParam("slot")
-	if _, ok := s.Slots[slot]; !ok && slot != "" {
-		return nil, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(slot))}
-	}
-	return keysync.KeylessCertificates(s, slot, c.m.Peers.Seen), nil
 }

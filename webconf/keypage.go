@@ -10,7 +10,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keysync"
-	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
@@ -83,22 +82,4 @@ func (v keyView) Copy(name string) coverage.KeyCopy {
 		}
 	}
 	return coverage.KeyCopy{}
-}
-
-// keyAnswer is a key in the API.
-type keyAnswer struct {
-	coverage.KeyDetails
-	BackedUp backedup.Fallback `json:"backed_up"`
-	Sealing  string            `json:"sealing,omitempty"` // what it waits for before it is sealed
-	Clients  []string          `json:"signing_clients,omitempty"`
-}
-
-func apiKey(c *call) (keyAnswer, error) {
-	slot, fp, err := c.findKey()
-	if err != nil {
-		return keyAnswer{}, err
-	}
-	d, err := c.details(slot, fp)
-	s := c.m.State()
-	return keyAnswer{d, backedup.FallbackOf(s, slot, fp), keysync.SealWaits(s, slot, fp), signing.ClientsOf(s, slot, fp, time.Now())}, err
 }

@@ -46,8 +46,9 @@ const (
 	// peerTime is how long a page waits for what only another node can tell.
 	peerTime = 5 * time.Second
 
-	// lookTime is how long a page waits for a token to list its keys: 5,000 take half a second.
-	lookTime = 10 * time.Second
+	// Pages wait for a token as long as the API does.
+	lookTime   = httpserve.ListKeysTimeout
+	createTime = httpserve.CreateKeyTimeout
 
 	// Streams of news: a page that keeps itself up to date holds one. A person has a few windows; all together may not
 	// take the connections that others need.

@@ -1,7 +1,6 @@
 package webconf
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -14,9 +13,6 @@ import (
 )
 
 // The form by which a key is created in a slot.
-
-// createTime is how long a key may take: RSA keys on smart cards take minutes.
-const createTime = 6 * time.Minute
 
 type createKeyView struct {
 	Slot   string
@@ -96,24 +92,4 @@ func awaitCopies(c *call, slot, fingerprint string) {
 		}
 		return true
 	})
-}
-
-func apiKeyTypes(c *call) ([]issuing.KeyType, error) {
-	types, err := c.m.Issuing.Types(c.Request().Context(), c.Param("label"))
-	return whole(types), err
-}
-
-func apiNewKey(c *call, n issuing.NewKey) (issuing.Created, error) {
-	c.patience(createTime)
-	return c.m.Issuing.Create(context.WithoutCancel(c.Request().Context()), c.actor, c.Param("label"), n)
-}
-
-// apiKeyReceiver is the public key for which the command line wraps a private key that it has read from a file.
-func apiKeyReceiver(c *call) (map[string][]byte, error) {
-	transport, err := c.m.Issuing.Receiver(c.Request().Context(), c.Param("label"))
-	return map[string][]byte{"transport": transport}, err
-}
-
-func apiImportKey(c *call, b issuing.BroughtKey) (issuing.Created, error) {
-	return c.m.Issuing.Bring(c.Request().Context(), c.actor, c.Param("label"), b)
 }

@@ -2,14 +2,8 @@ package webconf
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/hex"
-	"fmt"
-	"net/http"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -152,33 +146,6 @@ func (c *call) verified(p coverage.PackageView) []verifiedReceipt {
 		list = append(list, v)
 	}
 	return list
-}
-
-// packageFile is the package itself. Its digest goes with it, in the form of RFC 9530.
-func packageFile(c *call) error {
-	digest := c.Param("digest")
-	staged, err := c.m.Sync.Get(digest)
-	if err != nil {
-		return err
-	}
-	if err := c.authorize(cluster.MaySynchronize, staged.Header.Slot); err != nil { // the address does not tell the slot
-		return err
-	}
-	f, err := c.m.Sync.File(staged)
-	if err != nil {
-		return fmt.Errorf("the file of package %s: %w", staged.Header.ID, err)
-	}
-	defer f.Close()
-	c.patience(uploadTime)
-	h := c.Response().Header()
-	h.Set("Content-Type", "application/octet-stream")
-	httpserve.Attach(c, staged.Name())
-	h.Set("ETag", `"`+staged.SHA256+`"`)
-	if sum, err := hex.DecodeString(staged.SHA256); err == nil {
-		h.Set("Repr-Digest", "sha-256=:"+base64.StdEncoding.EncodeToString(sum)+":")
-	}
-	http.ServeContent(c.Response(), c.Request(), "", staged.Kept.Truncate(time.Second), f)
-	return nil
 }
 
 // importPackage begins the job that imports a package.

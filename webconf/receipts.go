@@ -1,13 +1,9 @@
 package webconf
 
 import (
-	"context"
-	"fmt"
 	"net/http"
 
 	"github.com/go-jose/go-jose/v4"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -35,21 +31,8 @@ func signedBy(jws string) string {
 	return signed.Signatures[0].Protected.KeyID
 }
 
-// receipt fetches and verifies the receipt that the address names.
-func (c *call) receipt() (syncpkg.Receipt, string, error) {
-	id := c.Param("package")
-	name := c.Param("node")
-	ctx, cancel := context.WithTimeout(c.Request().Context(), peerTime)
-	defer cancel()
-	r, jws, err := c.m.Sync.Receipt(ctx, id, name)
-	if err != nil && httperr.Classify(err).Code == "internal" {
-		err = httperr.New(http.StatusServiceUnavailable, api.Unavailable, "the receipt of %s cannot be shown now: %w", name, err)
-	}
-	return r, jws, err
-}
-
 func receiptPage(c *call) error {
-	r, jws, err := c.receipt()
+	r, jws, err := httpserve.Receipt(c.Request().Context(), c.m, c.Param("package"), c.Param("node"))
 	if err != nil {
 		return err
 	}
@@ -61,27 +44,13 @@ func receiptPage(c *call) error {
 }
 
 func newReceiptView(r syncpkg.Receipt, jws string) receiptView {
-	v := receiptView{Receipt: r, JWS: jws, Path: paths.Receipt(r.Package, r.Node), Package: paths.Package(r.Package), FileName: receiptName(r), KeyPath: paths.IdentityKey(r.Node, signedBy(jws))}
+	v := receiptView{Receipt: r, JWS: jws, Path: paths.Receipt(r.Package, r.Node), Package: paths.Package(r.Package), FileName: httpserve.ReceiptFileName(r), KeyPath: paths.IdentityKey(r.Node, signedBy(jws))}
 	for _, k := range r.Keys {
 		if k.Proof != nil {
 			v.Proved++
 		}
 	}
 	return v
-}
-
-func receiptName(r syncpkg.Receipt) string {
-	return fmt.Sprintf("receipt_%s_%s.jws", r.Package[:8], r.Node)
-}
-
-// receiptFile is the signed receipt, for public tools.
-func receiptFile(c *call) error {
-	r, jws, err := c.receipt()
-	if err != nil {
-		return err
-	}
-	httpserve.Attach(c, receiptName(r))
-	return c.Blob(http.StatusOK, "application/jose", []byte(jws))
 }
 
 // identityKey is a node's public identity key as a JWK (RFC 7517), with which its receipts and packages verify: the

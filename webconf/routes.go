@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
@@ -170,15 +171,15 @@ func keyRoutes() []route {
 		{post, "/sync/certificates", cluster.MaySynchronize, makeCertificatePackage, small},
 		{post, "/sync/uploads", cluster.MaySynchronize, uploadFile, stream},
 		{get, "/sync/packages/:digest", cluster.MayView, packagePage, none},
-		{get, "/sync/packages/:digest/file", cluster.MaySynchronize, packageFile, none},
-		{head, "/sync/packages/:digest/file", cluster.MaySynchronize, packageFile, none},
+		{get, "/sync/packages/:digest/file", cluster.MaySynchronize, fileOf(api.DownloadPackage), none},
+		{head, "/sync/packages/:digest/file", cluster.MaySynchronize, fileOf(api.HeadPackage), none},
 		{post, "/sync/packages/:digest/import", cluster.MaySynchronize, importPackage, small},
 		{get, restorePath, cluster.MaySynchronize, restoreKeysPage, none},
 		{post, restorePath, cluster.MaySynchronize, openBackupKeys, maxBackup},
 		{get, restorePath + "/:id", cluster.MaySynchronize, openedBackupPage, none},
 		{post, restorePath + "/:id", cluster.MaySynchronize, restoreBackupKeys, chosen},
 		{get, "/sync/receipts/:package/:node", cluster.MayView, receiptPage, none},
-		{get, "/sync/receipts/:package/:node/jws", cluster.MayView, receiptFile, none},
+		{get, "/sync/receipts/:package/:node/jws", cluster.MayView, fileOf(api.DownloadReceipt), none},
 
 		{get, "/applications", cluster.MayView, applicationsPage, none},
 		{get, "/new-application", cluster.MayManageApps, newApplicationPage, none},
@@ -280,7 +281,7 @@ const v1 = "/api/v1"
 
 // apiRoutes is the JSON API of the Unix socket.
 func apiRoutes() []route {
-	return slices.Concat(apiClusterRoutes(), apiSlotRoutes(), apiKeyRoutes(), apiPeopleRoutes(), apiWorkRoutes(), apiBackupRoutes(), apiChecklistRoutes(), apiDestinationRoutes(), apiCardRoutes(), apiEscrowRoutes(), apiNotificationRoutes())
+	return slices.Concat(apiClusterRoutes(), apiKeyRoutes(), apiPeopleRoutes(), apiWorkRoutes(), apiBackupRoutes(), apiChecklistRoutes(), apiDestinationRoutes(), apiCardRoutes(), apiEscrowRoutes(), apiNotificationRoutes())
 }
 
 // apiClusterRoutes is the nodes, their identities and trust.
@@ -319,59 +320,12 @@ func apiClusterRoutes() []route {
 	}
 }
 
-// apiSlotRoutes is the node with its HSM, its slots, and who opens them.
-func apiSlotRoutes() []route {
-	return []route{
-		{get, v1 + "/coverage", cluster.MayView, answer(apiCoverage), none},
-		{get, v1 + "/slots/:label/keys/ready", cluster.MayView, apiReady, none},
-		{get, v1 + "/coverage/certificates", cluster.MayView, answer(apiKeyless), none},
-		{get, v1 + "/slots/:label/keys/types", cluster.MayView, answer(apiKeyTypes), none},
-		{post, v1 + "/slots/:label/keys", cluster.MayManageKeys, answerTo(apiNewKey), small},
-		{get, v1 + "/slots/:label/keys/receiver", cluster.MayManageKeys, answer(apiKeyReceiver), none},
-		{post, v1 + "/slots/:label/keys/import", cluster.MayManageKeys, answerTo(apiImportKey), small},
-		{get, v1 + "/slots/:label/key/:fingerprint", cluster.MayView, answer(apiKey), none},
-		{get, v1 + "/slots/:label/key/:fingerprint/access", cluster.MayView, answer(apiKeyAccess), none},
-		{get, v1 + "/slots/:label/key/:fingerprint/certificate", cluster.MayView, answer(apiCertificate), none},
-		{post, v1 + "/slots/:label/key/:fingerprint/certificate", cluster.MayManageKeys, answerTo(apiCertify), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/certificate/preview", cluster.MayManageKeys, answerTo(apiPreviewCertificate), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/certificate/request", cluster.MayManageKeys, answerTo(apiRequestCertificate), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/certificate/sign", cluster.MayManageKeys, answerTo(apiSignRequest), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/certificate/sign/preview", cluster.MayManageKeys, answerTo(apiPreviewSigning), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/certificate/import", cluster.MayManageKeys, answerTo(apiImportCertificate), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/certificate/put-back", cluster.MayManageKeys, answerTo(apiPutCertificateBack), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/rename", cluster.MayManageKeys, answerTo(apiRename), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/remove", cluster.MayManageKeys, answerTo(apiRemoveKey), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/destroy", cluster.MayManageKeys, answerTo(apiDestroyKey), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/accept", cluster.MayManageKeys, answerTo(apiAcceptKey), small},
-		{post, v1 + "/slots/:label/key/:fingerprint/report-again", cluster.MayManageKeys, answer(apiReportKeyAgain), small},
-		{get, v1 + "/keys/destroyed", cluster.MayView, answer(apiDestroyed), none},
-	}
-}
-
 // apiKeyRoutes is how keys travel.
 func apiKeyRoutes() []route {
 	return []route{
-		{get, v1 + "/sync/waiting", cluster.MayView, answer(apiWaiting), none},
-		{post, v1 + "/sync/release", cluster.MaySynchronize, answerTo(apiRelease), chosen},
-		{post, v1 + "/sync/restore", cluster.MaySynchronize, answerTo(apiRestore), chosen},
-		{post, v1 + "/sync/keep", cluster.MaySynchronize, answerTo(apiKeep), chosen},
-		{post, v1 + "/sync/follow", cluster.MayManageKeys, answerTo(apiFollow), chosen},
-		{get, v1 + "/sync/plan", cluster.MayView, answer(apiPlan), none},
-		{get, v1 + "/sync/packages", cluster.MayView, answer(apiPackages), none},
-		{post, v1 + "/sync/packages", cluster.MaySynchronize, answerTo(apiBuild), chosen},
-		{get, v1 + "/sync/packages/:digest", cluster.MayView, answer(apiPackage), none},
-		{get, v1 + "/sync/packages/:digest/file", cluster.MaySynchronize, packageFile, none},
-		{head, v1 + "/sync/packages/:digest/file", cluster.MaySynchronize, packageFile, none},
-		{get, v1 + "/sync/packages/:digest/preview", cluster.MayView, answer(apiPreview), none},
-		{post, v1 + "/sync/packages/:digest/import", cluster.MaySynchronize, answerAbout(apiPackage, apiImport), small},
-		{post, v1 + "/sync/uploads", cluster.MaySynchronize, answerFile("application/octet-stream", apiUpload), stream},
 		{post, v1 + restorePath, cluster.MaySynchronize, answer(apiOpenBackupKeys), maxBackup},
 		{get, v1 + restorePath + "/:id", cluster.MaySynchronize, answer(apiOpenedBackup), none},
 		{post, v1 + restorePath + "/:id", cluster.MaySynchronize, answerAbout(apiOpenedBackup, apiRestoreBackupKeys), chosen},
-		{get, v1 + "/sync/receipts/:package/:node/jws", cluster.MayView, receiptFile, none},
-		{post, v1 + "/sync/receipts", cluster.MaySynchronize, answerFile("application/jose", apiBringReceipt), stream},
-		{post, v1 + "/sync/receipts/verify", cluster.MayView, answerFile("application/jose", apiVerifyReceipt), stream},
-		{post, v1 + "/sync/inspect", cluster.MayView, answerFile("application/octet-stream", apiInspect), stream},
 	}
 }
 

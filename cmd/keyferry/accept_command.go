@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
@@ -27,7 +27,7 @@ SLOT can be omitted if only one slot has a key with that name. "keyferry coverag
 lists such keys that nodes lack, and "keyferry backup coverage" those that backups lack.`,
 		Example: "  keyferry keys accept ca old-root --reason \"the root stays on node1, with a backup in the safe\"",
 		Args:    cobra.RangeArgs(1, 2),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) (err error) {
 			if withdraw == (strings.TrimSpace(reason) != "") {
 				return errors.New("nothing was changed: give the reason with --reason, or use --withdraw to have the key reported again")
 			}
@@ -38,14 +38,18 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 				}
 				args = []string{slot, args[0]}
 			}
-			do, query := "/accept", map[string]string{"reason": reason}
+			before := a.keyBefore(c.Context(), keyRef(args))
+			var k *coverage.KeyCoverage
 			if withdraw {
-				do, query = "/report-again", map[string]string{}
+				k, err = api.ReportKeyAgain.Call(c.Context(), a.client(), keyRef(args))
+			} else {
+				k, err = api.AcceptKey.Call(c.Context(), a.client(), api.AcceptKeyRequest{KeyRef: keyRef(args), Reason: reason})
 			}
-			before := a.keyBefore(c.Context(), args[0], args[1])
-			k, err := post[coverage.KeyCoverage](c.Context(), a.client(), keyPath(args[0], args[1])+do, query)
 			if err != nil {
 				return err
+			}
+			if k == nil {
+				return errors.New("the decision was recorded, but no node has the key any more")
 			}
 			if withdraw {
 				_, err = fmt.Fprintf(a.out, "The key with the fingerprint %s is reported again where nodes or backups lack it.\n", k.Key.Fingerprint)
@@ -65,7 +69,7 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 
 // slotOfKey is the one slot that has a key called name, by label, ID or fingerprint.
 func (a *app) slotOfKey(ctx context.Context, name string) (string, error) {
-	list, err := get[[]coverage.KeyCoverage](ctx, a.client(), "/coverage?"+url.Values{"text": {name}}.Encode())
+	list, err := api.ListKeys.Call(ctx, a.client(), api.ListKeysRequest{Text: name})
 	if err != nil {
 		return "", err
 	}

@@ -16,7 +16,7 @@ func (a *app) keysAccess() *cobra.Command {
 backups and from escrow. The key may be one that is only in escrow or on removed tokens.`,
 		Example: "  keyferry keys access RootCA root-2026",
 		Args:    cobra.ExactArgs(2),
-		RunE:    list(a, at("/slots/%s/key/%s/access"), accessTable),
+		RunE:    call(a, api.GetKeyAccess, keyArgs, accessTable),
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/spf13/cobra"
 )
@@ -16,10 +17,7 @@ func confirmFlag(c *cobra.Command, consent *issuing.Consent) {
 }
 
 func (a *app) keysImportCertificate() *cobra.Command {
-	var q struct {
-		File []byte `json:"file"`
-		issuing.Consent
-	}
+	var q api.ImportCertificateRequest
 	c := &cobra.Command{
 		Use:   "import-certificate SLOT KEY FILE",
 		Short: "Import the certificate that a CA has signed",
@@ -31,7 +29,8 @@ changes what the key is for, or breaks what it has issued, needs --confirm.`,
 			if q.File, err = readCertificateFile(args[2]); err != nil {
 				return err
 			}
-			return a.showCertificate(post[issuing.Status](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/import", q))
+			q.KeyRef = keyRef(args)
+			return a.showCertificate(api.ImportCertificate.Call(c.Context(), a.client(), q))
 		},
 	}
 	confirmFlag(c, &q.Consent)
@@ -39,10 +38,7 @@ changes what the key is for, or breaks what it has issued, needs --confirm.`,
 }
 
 func (a *app) keysPutBack() *cobra.Command {
-	var q struct {
-		SHA256 string `json:"sha256"`
-		issuing.Consent
-	}
+	var q api.PutCertificateBackRequest
 	c := &cobra.Command{
 		Use:   "put-back-certificate SLOT KEY SHA256",
 		Short: "Put an earlier certificate of a key back",
@@ -50,8 +46,8 @@ func (a *app) keysPutBack() *cobra.Command {
 first 8 digits of the SHA-256 are enough. The certificate that it replaces is kept.`,
 		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) error {
-			q.SHA256 = args[2]
-			return a.showCertificate(post[issuing.Status](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/put-back", q))
+			q.KeyRef, q.SHA256 = keyRef(args), args[2]
+			return a.showCertificate(api.PutCertificateBack.Call(c.Context(), a.client(), q))
 		},
 	}
 	confirmFlag(c, &q.Consent)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/spf13/cobra"
 )
@@ -132,11 +133,11 @@ empty value, such as --unit "", removes a field.`,
 			} else if newSerial {
 				o.Serial = issuing.NewSerial
 			}
-			path := keyPath(args[0], args[1]) + "/certificate"
+			q := api.NewCertificateOrder(keyRef(args), o)
 			if dryRun {
-				return a.showPlan(post[issuing.Plan](c.Context(), a.client(), path+"/preview", o))
+				return a.showPlan(api.PreviewCertificate.Call(c.Context(), a.client(), q))
 			}
-			made, err := post[issuing.Certified](c.Context(), a.client(), path, o)
+			made, err := api.CreateCertificate.Call(c.Context(), a.client(), q)
 			if err != nil || a.format == "json" {
 				return a.show(made, err, nil)
 			}
@@ -171,17 +172,18 @@ import-certificate". If the key has a certificate, the request has its subject a
 			if err != nil {
 				return err
 			}
-			made, err := post[map[string]string](c.Context(), a.client(), keyPath(args[0], args[1])+"/certificate/request", withProposal(c, w, before))
+			q := api.NewCertificateOrder(keyRef(args), issuing.Order{Wanted: withProposal(c, w, before)})
+			made, err := api.CreateCSR.Call(c.Context(), a.client(), q)
 			if err != nil {
 				return err
 			}
-			if len(before.Chain) > 0 && before.Chain[0].CA && !hasSubject(made["request"], before.Chain[0].Subject) {
+			if len(before.Chain) > 0 && before.Chain[0].CA && !hasSubject(made.Request, before.Chain[0].Subject) {
 				fmt.Fprintln(a.err, "Warning: The subject changes. The certificates that this CA has issued will not verify under a certificate for this request.")
 			}
 			if before.SerialNamed {
 				fmt.Fprintf(a.err, "Warning: Certificates that this CA has issued appear to name its serial number. Ask the issuer to keep it: %s.\n", before.Chain[0].Serial)
 			}
-			_, err = io.WriteString(a.out, made["request"])
+			_, err = io.WriteString(a.out, made.Request)
 			return err
 		},
 	}
@@ -196,7 +198,7 @@ func hasSubject(request, subject string) bool {
 }
 
 func (a *app) keysSignRequest() *cobra.Command {
-	var s issuing.Signing
+	var s api.SignCSRRequest
 	var dryRun bool
 	c := &cobra.Command{
 		Use:   "sign-request SLOT KEY FILE",
@@ -212,12 +214,11 @@ decides these, and may get a CA certificate: look at a request from someone else
 			if s.Request, err = readCertificateFile(args[2]); err != nil {
 				return err
 			}
-			s.Remove = emptied(c)
-			path := keyPath(args[0], args[1]) + "/certificate/sign"
+			s.KeyRef, s.Remove = keyRef(args), emptied(c)
 			if dryRun {
-				return a.showPlan(post[issuing.Plan](c.Context(), a.client(), path+"/preview", s))
+				return a.showPlan(api.PreviewCSR.Call(c.Context(), a.client(), s))
 			}
-			made, err := post[issuing.Signed](c.Context(), a.client(), path, s)
+			made, err := api.SignCSR.Call(c.Context(), a.client(), s)
 			if err != nil || a.format == "json" {
 				return a.show(made, err, nil)
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 
@@ -23,11 +24,11 @@ Only a backup or escrow can bring the key back, and its backups may be deleted a
 then on. Without --confirm, the command says which of them has the key, and destroys nothing.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			means := a.keyBefore(c.Context(), args[0], args[1]).destruction()
+			means := destructionWarning(a.keyBefore(c.Context(), keyRef(args)))
 			if !c.Flags().Changed("confirm") {
 				return fmt.Errorf("nothing was destroyed.%s To destroy the key, repeat its label with --confirm", means)
 			}
-			d, err := post[cluster.Destruction](c.Context(), a.client(), keyPath(args[0], args[1])+"/destroy", map[string]string{"label": label, "reason": reason})
+			d, err := api.DestroyKey.Call(c.Context(), a.client(), api.DestroyKeyRequest{KeyRef: keyRef(args), Label: label, Reason: reason})
 			if err != nil {
 				return err
 			}
@@ -46,7 +47,7 @@ func (a *app) keysDestroyed() *cobra.Command {
 		Use:   "destroyed",
 		Short: "List destroyed keys, and the progress on each node",
 		Args:  cobra.NoArgs,
-		RunE: list(a, at("/keys/destroyed"), func(list []cluster.Destruction, row func(...any)) {
+		RunE: call(a, api.ListDestroyedKeys, nil, func(list []cluster.Destruction, row func(...any)) {
 			row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "")
 			for _, d := range list {
 				for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {

@@ -98,7 +98,7 @@ func copyColumn(c coverage.EscrowCopy) string {
 
 // warnOfEscrow warns where a key has a copy in escrow that nobody can rely on yet.
 func (a *app) warnOfEscrow(ctx context.Context, slot, key string) {
-	d, err := get[coverage.KeyDetails](ctx, a.client(), keyPath(slot, key))
+	d, err := api.GetKey.Call(ctx, a.client(), api.KeyRef{Slot: slot, Key: key})
 	if err != nil {
 		fmt.Fprintln(a.err, `It is not known whether the copy in escrow is verified: see "keyferry escrow".`)
 	} else if warning := d.EscrowCopy.Warning(); warning != "" {

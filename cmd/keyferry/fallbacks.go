@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -14,22 +15,14 @@ import (
 // Commands that remove keys say what brings them back. They ask before they act, because the cluster forgets a key that is gone. An
 // error leaves the answer empty: the act itself reports what is wrong.
 
-// keyDetails is a key as the daemon describes it.
-type keyDetails struct {
-	coverage.KeyDetails
-	BackedUp backedup.Fallback `json:"backed_up,omitzero"`
-	Sealing  string            `json:"sealing,omitempty"`
-	Clients  []string          `json:"signing_clients,omitempty"`
-}
-
 // nodeLosses is what is lost with a node.
 type nodeLosses struct {
 	coverage.Losses
 	BackedUp []backedup.Fallback `json:"backed_up,omitempty"`
 }
 
-func (a *app) keyBefore(ctx context.Context, slot, key string) keyDetails {
-	d, _ := get[keyDetails](ctx, a.client(), keyPath(slot, key))
+func (a *app) keyBefore(ctx context.Context, key api.KeyRef) api.GetKeyResponse {
+	d, _ := api.GetKey.Call(ctx, a.client(), key)
 	return d
 }
 
@@ -38,8 +31,8 @@ func (a *app) lossesBefore(ctx context.Context, node string) nodeLosses {
 	return l
 }
 
-// destruction returns the sentences about what destroying the key means, each after a space.
-func (d keyDetails) destruction() (text string) {
+// destructionWarning returns the sentences about what destroying the key means, each after a space.
+func destructionWarning(d api.GetKeyResponse) (text string) {
 	if d.BackedUp.Status == "" {
 		return ""
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/spf13/cobra"
 )
@@ -31,7 +32,7 @@ rsa-3072 or rsa-4096.`,
 			if n.Label == "" {
 				return errors.New("name the key with --label: programs find it by that")
 			}
-			made, err := post[issuing.Created](c.Context(), a.client(), "/slots/"+segment(args[0])+"/keys", n)
+			made, err := api.CreateKey.Call(c.Context(), a.client(), api.CreateKeyRequest{SlotRef: api.SlotRef{Slot: args[0]}, NewKey: n})
 			if err == nil && n.Escrow {
 				a.warnOfEscrow(c.Context(), args[0], made.Fingerprint)
 			}
@@ -55,7 +56,7 @@ rsa-3072 or rsa-4096.`,
 }
 
 func (a *app) certificateOf(ctx context.Context, args []string) (issuing.Status, error) {
-	return get[issuing.Status](ctx, a.client(), keyPath(args[0], args[1])+"/certificate")
+	return api.GetCertificate.Call(ctx, a.client(), keyRef(args))
 }
 
 // readCertificateFile reads a file, or standard input, and nothing that is too large for a certificate.

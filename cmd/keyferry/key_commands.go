@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -51,8 +51,7 @@ also as JSON.`,
 				list, err := a.keyless(c.Context(), slot)
 				return a.show(list, err, func(row func(...any)) { keylessTable(list, why, row) })
 			}
-			q := url.Values{"slot": {slot}, "show": {show}, "node": {on}, "text": {text}}
-			list, err := get[[]coverage.KeyCoverage](c.Context(), a.client(), "/coverage?"+q.Encode())
+			list, err := api.ListKeys.Call(c.Context(), a.client(), api.ListKeysRequest{Slot: slot, Show: show, Node: on, Text: text})
 			return a.show(list, err, func(row func(...any)) {
 				coverageTable(list, row)
 				sameTable(list, row)
@@ -152,15 +151,12 @@ slot match, they are listed and nothing is changed.`,
 	return c
 }
 
-// keyPath addresses a key of a slot by whatever it is called.
-func keyPath(slot, key string) string { return "/slots/" + segment(slot) + "/key/" + segment(key) }
-
 func (a *app) keysShow() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
 		Use:   "show SLOT KEY",
 		Short: "Show a key: its nodes, its newest backup, and its certificates",
 		Args:  cobra.ExactArgs(2),
-		RunE:  list(a, at("/slots/%s/key/%s"), keyTable),
+		RunE:  call(a, api.GetKey, keyArgs, keyTable),
 	})
 }
 
@@ -177,11 +173,11 @@ the slot are copied automatically or after release. Otherwise they keep the old 
 			if n.Label == "" && n.ID == "" {
 				return errors.New("give the new name with --label, --id or both")
 			}
-			done, err := post[map[string]string](c.Context(), a.client(), keyPath(args[0], args[1])+"/rename", n)
+			done, err := api.RenameKey.Call(c.Context(), a.client(), api.RenameKeyRequest{KeyRef: keyRef(args), NewNames: n})
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(a.out, "The key with the fingerprint %s was renamed on %s%s.\n", done["fingerprint"], done["node"], alsoOn(done["same_token"], "it was renamed there, too"))
+			fmt.Fprintf(a.out, "The key with the fingerprint %s was renamed on %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was renamed there, too"))
 			return nil
 		},
 	}
@@ -207,15 +203,15 @@ only with --last-copy; without it, the command says whether a backup or escrow h
 			if confirm == "" {
 				return errors.New("nothing was removed: repeat the label of the key with --confirm")
 			}
-			var before keyDetails
+			var before api.GetKeyResponse
 			if last {
-				before = a.keyBefore(c.Context(), args[0], args[1])
+				before = a.keyBefore(c.Context(), keyRef(args))
 			}
-			done, err := post[map[string]string](c.Context(), a.client(), keyPath(args[0], args[1])+"/remove", map[string]any{"name": confirm, "last": last})
+			done, err := api.RemoveKey.Call(c.Context(), a.client(), api.RemoveKeyRequest{KeyRef: keyRef(args), Name: confirm, Last: last})
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(a.out, "The key with the fingerprint %s was removed from %s%s.\n", done["fingerprint"], done["node"], alsoOn(done["same_token"], "it was removed there, too"))
+			fmt.Fprintf(a.out, "The key with the fingerprint %s was removed from %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was removed there, too"))
 			if before.BackedUp.Status != "" {
 				printFallbacks(a.out, []backedup.Fallback{before.BackedUp})
 			}
@@ -243,7 +239,7 @@ func sameTokenOn(nodes []string) string {
 	return strings.Join(nodes, " and ") + " see the same token"
 }
 
-func keyTable(d keyDetails, row func(...any)) {
+func keyTable(d api.GetKeyResponse, row func(...any)) {
 	row("Label", orDash(d.Key.Label))
 	row("ID", orDash(d.Key.ID))
 	row("Type", d.Key.Type+", "+d.Key.Class+" key")

@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -16,13 +14,13 @@ import (
 
 // keyless gets the certificates that belong to no key: those of one slot, or of all.
 func (a *app) keyless(ctx context.Context, slot string) ([]keysync.KeylessCertificate, error) {
-	return get[[]keysync.KeylessCertificate](ctx, a.client(), "/coverage/certificates?"+url.Values{"slot": {slot}}.Encode())
+	return api.ListKeylessCertificates.Call(ctx, a.client(), api.ListKeylessCertificatesRequest{Slot: slot})
 }
 
 // addKeyless appends those certificates to the table of keys, if there are any.
 func (a *app) addKeyless(ctx context.Context, slot string, why bool, row func(...any)) {
 	list, err := a.keyless(ctx, slot)
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == "not_found" { // the daemon is older than this program
+	if api.CodeOf(err) == api.NotFound { // the daemon is older than this program
 		return
 	}
 	switch {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/internal/keyfile"
 	"github.com/keyferry/keyferry/node/acts"
@@ -60,7 +61,7 @@ its backups afterwards. If the file needs a password, it is read from the termin
 			if err != nil {
 				return err
 			}
-			return a.importCertificatesOf(c.Context(), keyPath(args[0], fingerprint), key, consent)
+			return a.importCertificatesOf(c.Context(), api.KeyRef{Slot: args[0], Key: fingerprint}, key, consent)
 		},
 	}
 	c.Flags().BoolVar(&b.Escrow, "escrow", false, "also keep the key in escrow")
@@ -79,7 +80,7 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 	b.Public = key.Public.DER()
 	if len(key.Own) > 0 {
 		// If this fails, the key is absent or the import below gives the cause.
-		s, err := get[issuing.Status](ctx, a.client(), keyPath(slot, syncpkg.Key{Public: b.Public}.Fingerprint())+"/certificate")
+		s, err := api.GetCertificate.Call(ctx, a.client(), api.KeyRef{Slot: slot, Key: syncpkg.Key{Public: b.Public}.Fingerprint()})
 		if err == nil && s.Label == hsm.Shown(b.Label) && len(s.Chain) == 0 {
 			fmt.Fprintf(a.out, "The %s key %s is already on %s, without a certificate. Its fingerprint is %s.\n", s.Type, s.Label, s.Node, s.Fingerprint)
 			if b.Escrow || b.Decrypt || b.ID != "" {
@@ -88,14 +89,14 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 			return s.Fingerprint, nil
 		}
 	}
-	to, err := get[map[string][]byte](ctx, a.client(), "/slots/"+segment(slot)+"/keys/receiver")
+	to, err := api.GetTransportKey.Call(ctx, a.client(), api.SlotRef{Slot: slot})
 	if err != nil {
 		return "", err
 	}
-	if b.Carried, err = hsm.Carry(to["transport"], key.Private, b.Public); err != nil {
+	if b.Carried, err = hsm.Carry(to.Transport, key.Private, b.Public); err != nil {
 		return "", err
 	}
-	made, err := post[issuing.Created](ctx, a.client(), "/slots/"+segment(slot)+"/keys/import", b)
+	made, err := api.ImportKey.Call(ctx, a.client(), api.ImportKeyRequest{SlotRef: api.SlotRef{Slot: slot}, BroughtKey: b})
 	if err != nil {
 		return "", err
 	}
@@ -110,21 +111,18 @@ func (a *app) importKey(ctx context.Context, slot string, b issuing.BroughtKey, 
 }
 
 // importCertificatesOf stores the chain of a key, and reports which certificates in its file were imported.
-func (a *app) importCertificatesOf(ctx context.Context, path string, key *keyfile.Key, consent issuing.Consent) error {
+func (a *app) importCertificatesOf(ctx context.Context, ref api.KeyRef, key *keyfile.Key, consent issuing.Consent) error {
 	defer a.reportForeignCertificates(key)
 	if len(key.Own) == 0 {
 		fmt.Fprintln(a.out, "The file contains no certificate for this key.")
 		return nil
 	}
 	sent := slices.Concat(key.Own, key.Issuers)
-	q := struct {
-		File []byte `json:"file"`
-		issuing.Consent
-	}{Consent: consent}
+	q := api.ImportCertificateRequest{KeyRef: ref, Consent: consent}
 	for _, c := range sent {
 		q.File = append(q.File, c.PEM()...)
 	}
-	s, err := post[issuing.Status](ctx, a.client(), path+"/certificate/import", q)
+	s, err := api.ImportCertificate.Call(ctx, a.client(), q)
 	if err == nil && len(s.Chain) == 0 {
 		err = errors.New("the token does not show it")
 	}

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"context"
-	"io"
-	"net/http"
 	"os"
 
 	"github.com/keyferry/keyferry/internal/api"
@@ -40,7 +37,7 @@ func (a *app) receiptExport() *cobra.Command {
 				}
 				of = s.Node
 			}
-			return download(c.Context(), cl, "/sync/receipts/"+segment(args[0])+"/"+segment(of)+"/jws", file)
+			return saveFile(c.Context(), cl, api.DownloadReceipt, api.DownloadReceiptRequest{Package: args[0], Node: of}, file)
 		},
 	}
 	c.Flags().StringVar(&of, "node", "", "`node` whose receipt you want (default: this one)")
@@ -58,21 +55,15 @@ receipt belongs to a package of this cluster. Then all nodes know the result, an
 it. Importing a receipt again changes nothing.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			r, err := a.bringReceipt(c.Context(), args[0])
+			f, err := os.Open(args[0])
+			if err != nil {
+				return err
+			}
+			defer f.Close()
+			r, err := api.UploadReceipt.Call(c.Context(), a.client(), api.ReceiptFile{File: f})
 			return a.show(r, err, func(row func(...any)) { receiptTable(r, row) })
 		},
 	})
-}
-
-func (a *app) bringReceipt(ctx context.Context, path string) (syncpkg.Receipt, error) {
-	var r syncpkg.Receipt
-	f, err := os.Open(path)
-	if err != nil {
-		return r, err
-	}
-	defer f.Close()
-	err = a.client().Send(ctx, http.MethodPost, "/sync/receipts", "application/jose", f, func(body io.Reader) error { return decode(body, &r) })
-	return r, err
 }
 
 func receiptTable(r syncpkg.Receipt, row func(...any)) {

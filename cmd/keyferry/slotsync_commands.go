@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -266,7 +265,7 @@ func foresightTable(f keysync.Foresight, row func(...any)) {
 func keyText(k coverage.KeyName) string { return orDash(cmp.Or(k.Label, k.ID)) }
 
 func (a *app) syncWaiting() *cobra.Command {
-	var slot string
+	var q api.ListWaitingKeysRequest
 	c := &cobra.Command{
 		Use:   "waiting",
 		Short: "List keys that wait for a decision by a person",
@@ -274,7 +273,7 @@ func (a *app) syncWaiting() *cobra.Command {
 slot requires it, and keys that were removed on one node while others still have them. Keys that
 a program has deleted on one node are listed with the time when the others delete them.`,
 		Args: cobra.NoArgs,
-		RunE: list(a, func([]string) string { return "/sync/waiting?" + url.Values{"slot": {slot}}.Encode() }, func(list []keysync.Waiting, row func(...any)) {
+		RunE: call(a, api.ListWaitingKeys, fromArgs(func([]string) api.ListWaitingKeysRequest { return q }), func(list []keysync.Waiting, row func(...any)) {
 			row("SLOT", "KEY", "TYPE", "FINGERPRINT", "NODES", "WAITING", "")
 			for _, w := range list {
 				for _, k := range w.Releases {
@@ -293,12 +292,12 @@ a program has deleted on one node are listed with the time when the others delet
 			}
 		}),
 	}
-	c.Flags().StringVar(&slot, "slot", "", "only keys of the slot with this `label`")
+	c.Flags().StringVar(&q.Slot, "slot", "", "only keys of the slot with this `label`")
 	return a.dataFlag(c)
 }
 
 func (a *app) syncRelease() *cobra.Command {
-	return a.deciding("/sync/release", "released for", &cobra.Command{
+	return a.deciding(api.ReleaseKeys, "released for", &cobra.Command{
 		Use:   "release --slot LABEL {--key NAME... | --all}",
 		Short: "Release keys, so that they are copied",
 		Long: `Release keys that wait for it: in slots with the policy "approval", and where a node lacks more
@@ -309,7 +308,7 @@ keys than may be copied at once. They are copied as soon as a node that has them
 }
 
 func (a *app) syncRestore() *cobra.Command {
-	return a.deciding("/sync/restore", "restored for", &cobra.Command{
+	return a.deciding(api.RestoreRemovedKeys, "restored for", &cobra.Command{
 		Use:   "restore --slot LABEL {--key NAME... | --all}",
 		Short: "Restore keys on nodes where they were removed",
 		Long: `Restore keys on nodes where another program or a person has removed them. Without this they are
@@ -320,7 +319,7 @@ include them.`,
 }
 
 func (a *app) syncKeep() *cobra.Command {
-	return a.deciding("/sync/keep", "kept, and restored on", &cobra.Command{
+	return a.deciding(api.KeepKeys, "kept, and restored on", &cobra.Command{
 		Use:   "keep --slot LABEL {--key NAME... | --all}",
 		Short: "Keep keys that a program has deleted on one node",
 		Long: `Keep keys that a program has deleted on one node, and that the others would delete, too, because
@@ -331,7 +330,7 @@ that needs approval. "keyferry sync waiting" lists them.`,
 }
 
 func (a *app) syncFollow() *cobra.Command {
-	return a.deciding("/sync/follow", "deleted on all nodes, after", &cobra.Command{
+	return a.deciding(api.FollowDeletions, "deleted on all nodes, after", &cobra.Command{
 		Use:   "follow --slot LABEL {--key NAME... | --all}",
 		Short: "Delete keys on all nodes that a program has deleted on one",
 		Long: `Delete keys on all nodes that a program has deleted on one, without waiting for the time in the
@@ -344,12 +343,12 @@ the delay ended, the other nodes keep theirs until somebody runs this command.
 }
 
 // deciding is a command that decides about waiting keys.
-func (a *app) deciding(path, done string, c *cobra.Command) *cobra.Command {
+func (a *app) deciding(op api.Op[keysync.Choice, keysync.Decided], done string, c *cobra.Command) *cobra.Command {
 	var choice keysync.Choice
 	c.Args = cobra.NoArgs
-	c.RunE = send(a, path, func(_ *cobra.Command, _ []string) (any, error) {
+	c.RunE = call(a, op, func(*cobra.Command, []string) (keysync.Choice, error) {
 		if choice.All == (len(choice.Keys) > 0) {
-			return nil, errors.New("name the keys with --key (once for each), or use --all")
+			return choice, errors.New("name the keys with --key (once for each), or use --all")
 		}
 		return choice, nil
 	}, func(d keysync.Decided, row func(...any)) {

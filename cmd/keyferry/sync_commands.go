@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -32,9 +31,8 @@ receivers lack. Only they can open it, and the sender's HSM signs it.`,
 }
 
 func (a *app) syncBuild() *cobra.Command {
-	var slot, file string
-	var to, keys []string
-	var certificates bool
+	var q api.CreatePackageRequest
+	var file string
 	c := &cobra.Command{
 		Use:   "build --slot LABEL -o FILE",
 		Short: "Create a package with keys that other nodes lack",
@@ -46,33 +44,30 @@ such as a renewed CA certificate. This also works for keys that cannot leave the
 		Example: "  keyferry sync build --slot IssuingCA -o issuing.keyferry\n  keyferry sync build --slot IssuingCA --to node3 --key ca-2027 --key 0a1b2c -o two-keys.keyferry\n  keyferry sync build --slot IssuingCA --certificates -o renewed.keyferry",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cl := a.client()
-			job, err := post[acts.Job](c.Context(), cl, "/sync/packages", map[string]any{"slot": slot, "to": to, "keys": keys, "certificates": certificates})
+			job, err := runJob(c.Context(), a, api.CreatePackage, q)
 			if err != nil {
 				return err
 			}
-			if job, err = a.wait(c.Context(), cl, job); err != nil {
+			cl, ref := a.client(), api.PackageRef{Package: job.Result}
+			if err := saveFile(c.Context(), cl, api.DownloadPackage, ref, file); err != nil {
 				return err
 			}
-			if err := download(c.Context(), cl, "/sync/packages/"+job.Result+"/file", file); err != nil {
-				return err
-			}
-			s, err := get[coverage.Staged](c.Context(), cl, "/sync/packages/"+job.Result)
+			s, err := api.GetPackage.Call(c.Context(), cl, ref)
 			if err != nil {
 				return err
 			}
 			what := count(s.Header.Keys, "key")
-			if certificates {
+			if q.Certificates {
 				what = "certificates of " + what
 			}
 			fmt.Fprintf(a.out, "%s: %s for %s, expires %s\nSHA-256 %s\n", file, what, strings.Join(s.Header.Receivers, ", "), s.Header.Expires.UTC().Format(time.RFC3339), s.SHA256)
 			return nil
 		},
 	}
-	c.Flags().StringVar(&slot, "slot", "", "`label` of the slot")
-	c.Flags().StringSliceVar(&to, "to", nil, "`nodes` that receive the package (default: all that lack a key)")
-	c.Flags().StringArrayVar(&keys, "key", nil, "`label`, ID or fingerprint of a key; can be repeated (default: all that the receivers lack)")
-	c.Flags().BoolVar(&certificates, "certificates", false, "only names and certificates, for nodes that have the keys")
+	c.Flags().StringVar(&q.Slot, "slot", "", "`label` of the slot")
+	c.Flags().StringSliceVar(&q.To, "to", nil, "`nodes` that receive the package (default: all that lack a key)")
+	c.Flags().StringArrayVar(&q.Keys, "key", nil, "`label`, ID or fingerprint of a key; can be repeated (default: all that the receivers lack)")
+	c.Flags().BoolVar(&q.Certificates, "certificates", false, "only names and certificates, for nodes that have the keys")
 	c.Flags().StringVarP(&file, "output", "o", "", "`file` to write")
 	c.MarkFlagRequired("slot")
 	c.MarkFlagRequired("output")
@@ -89,7 +84,7 @@ func (a *app) syncExport() *cobra.Command {
 		Example: "  keyferry sync export 0123456789abcdef0123456789abcdef -o issuing.keyferry",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return download(c.Context(), a.client(), "/sync/packages/"+segment(args[0])+"/file", file)
+			return saveFile(c.Context(), a.client(), api.DownloadPackage, api.PackageRef{Package: args[0]}, file)
 		},
 	}
 	c.Flags().StringVarP(&file, "output", "o", "", "`file` to write")
@@ -145,8 +140,7 @@ func (a *app) inspect(ctx context.Context, path string, offline bool) (keysync.I
 	}
 	defer f.Close()
 	if !offline {
-		err = upload(ctx, a.client(), "/sync/inspect", f, &i)
-		return i, err
+		return api.InspectPackage.Call(ctx, a.client(), api.PackageFile{File: f})
 	}
 	head, err := syncpkg.ReadHead(bufio.NewReader(f))
 	if err != nil {
@@ -197,19 +191,15 @@ overwritten, so you can repeat an import.`,
 				return err
 			}
 			defer f.Close()
-			cl := a.client()
-			var s coverage.Staged
-			if err := upload(c.Context(), cl, "/sync/uploads", f, &s); err != nil {
-				return err
-			}
-			if dryRun {
-				return a.dryRun(c.Context(), cl, s)
-			}
-			job, err := post[acts.Job](c.Context(), cl, "/sync/packages/"+s.SHA256+"/import", struct{}{})
+			s, err := api.UploadPackage.Call(c.Context(), a.client(), api.PackageFile{File: f})
 			if err != nil {
 				return err
 			}
-			job, err = a.wait(c.Context(), cl, job)
+			ref := api.PackageRef{Package: s.SHA256}
+			if dryRun {
+				return a.dryRun(c.Context(), ref)
+			}
+			job, err := runJob(c.Context(), a, api.ImportPackage, ref)
 			if job.Report == nil {
 				return err
 			}
@@ -223,8 +213,8 @@ overwritten, so you can repeat an import.`,
 	return a.dataFlag(c)
 }
 
-func (a *app) dryRun(ctx context.Context, c *api.Client, s coverage.Staged) error {
-	p, err := get[keysync.Preview](ctx, c, "/sync/packages/"+s.SHA256+"/preview")
+func (a *app) dryRun(ctx context.Context, ref api.PackageRef) error {
+	p, err := api.PreviewImport.Call(ctx, a.client(), ref)
 	if err != nil {
 		return err
 	}
@@ -259,14 +249,12 @@ func reportTable(r *acts.ImportReport, row func(...any)) {
 }
 
 func (a *app) syncList() *cobra.Command {
-	var slot, state string
+	var q api.ListPackagesRequest
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List packages and their results",
 		Args:  cobra.NoArgs,
-		RunE: list(a, func([]string) string {
-			return "/sync/packages?" + url.Values{"slot": {slot}, "state": {state}}.Encode()
-		}, func(list []coverage.PackageView, row func(...any)) {
+		RunE: call(a, api.ListPackages, fromArgs(func([]string) api.ListPackagesRequest { return q }), func(list []coverage.PackageView, row func(...any)) {
 			row("PACKAGE", "SLOT", "FROM", "FOR", "KEYS", "SENT", "STATE", "", "EXPIRES", "FILE")
 			for _, v := range list {
 				row(v.ID, v.Slot, v.Source, strings.Join(v.Receivers, ","), v.Keys, map[bool]string{true: "automatically", false: "manually"}[v.Auto], v.State, v.Detail,
@@ -274,7 +262,7 @@ func (a *app) syncList() *cobra.Command {
 			}
 		}),
 	}
-	c.Flags().StringVar(&slot, "slot", "", "only packages of the slot with this `label`")
-	c.Flags().StringVar(&state, "state", "", "only packages in this `state`: waiting, imported, failed, refused, expired, gone or withdrawn")
+	c.Flags().StringVar(&q.Slot, "slot", "", "only packages of the slot with this `label`")
+	c.Flags().StringVar(&q.State, "state", "", "only packages in this `state`: waiting, imported, failed, refused, expired, gone or withdrawn")
 	return a.dataFlag(c)
 }

@@ -6,13 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/keysync"
-	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/spf13/cobra"
 )
 
@@ -79,13 +78,12 @@ func (a *app) verifyByNode(ctx context.Context, f io.Reader) (*keysync.FileVerdi
 	in := bufio.NewReader(f)
 	v := &keysync.FileVerdict{Kind: "package", Findings: []string{}}
 	if keysync.IsReceipt(in) {
-		v.Kind, v.Receipt = "receipt", new(syncpkg.Receipt)
-		err := a.client().Send(ctx, http.MethodPost, "/sync/receipts/verify", "application/jose", in, func(r io.Reader) error { return decode(r, v.Receipt) })
-		v.Node = v.Receipt.Node
+		r, err := api.VerifyReceipt.Call(ctx, a.client(), api.ReceiptFile{File: in})
+		v.Kind, v.Receipt, v.Node = "receipt", &r, r.Node
 		return v, err
 	}
-	var i keysync.Inspection
-	if err := upload(ctx, a.client(), "/sync/inspect", in, &i); err != nil {
+	i, err := api.InspectPackage.Call(ctx, a.client(), api.PackageFile{File: in})
+	if err != nil {
 		return nil, err
 	}
 	v.Header, v.Node, v.KeyID = &i.Header, i.Header.Source, i.KeyID

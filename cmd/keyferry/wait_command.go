@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -60,11 +58,15 @@ Exit status:
 			if timeout < 0 {
 				return errors.New("--timeout cannot be negative")
 			}
-			path, q := "/slots/"+segment(slot)+"/keys/ready", url.Values{"label": labels, "id": ids, "nodes": {strconv.Itoa(nodes)}}
-			if len(keys) == 1 {
-				return a.waitForOne(c.Context(), path, q, timeout)
+			q := api.WaitForKeysRequest{SlotRef: api.SlotRef{Slot: slot}, Labels: labels, IDs: ids, Nodes: uint64(nodes)}
+			one, all, err := a.waitForKeys(c.Context(), q, timeout)
+			if err != nil {
+				return err
 			}
-			return a.waitForAll(c.Context(), path, q, keys, timeout)
+			if len(keys) == 1 {
+				return a.reportKey(one, timeout)
+			}
+			return a.reportKeys(all, keys, timeout)
 		},
 	}
 	c.Flags().StringVar(&slot, "slot", "", "`label` of the slot")
@@ -75,11 +77,24 @@ Exit status:
 	return a.dataFlag(c)
 }
 
-func (a *app) waitForOne(ctx context.Context, path string, q url.Values, timeout time.Duration) error {
-	r, err := askUntil(ctx, a.client(), path, q, timeout, func(r coverage.Readiness) bool { return r.Ready })
-	if err != nil {
-		return err
+// waitForKeys repeats a request until the keys are ready or the time is over. It returns the last
+// response in both of its forms: for one key, and for several.
+func (a *app) waitForKeys(ctx context.Context, q api.WaitForKeysRequest, timeout time.Duration) (one coverage.Readiness, all coverage.Readinesses, err error) {
+	cl, until := a.client(), time.Now().Add(timeout)
+	for {
+		turn := min(max(0, time.Until(until)), waitTurn)
+		q.Wait = uint64((turn + time.Second - 1) / time.Second)
+		r, err := api.WaitForKeys.Call(ctx, cl, q)
+		if err != nil {
+			return one, all, err
+		}
+		if r.First.Ready || time.Until(until) <= 0 { // both forms have this field
+			return *r.First, *r.Second, nil
+		}
 	}
+}
+
+func (a *app) reportKey(r coverage.Readiness, timeout time.Duration) error {
 	if err := a.print(r, func(row func(...any)) {
 		row("NODE", "KEY", "")
 		readyRows(r, row)
@@ -89,11 +104,7 @@ func (a *app) waitForOne(ctx context.Context, path string, q url.Values, timeout
 	return &exitError{notReady, errors.New(lackWords(r, timeout))}
 }
 
-func (a *app) waitForAll(ctx context.Context, path string, q url.Values, keys []coverage.Wanted, timeout time.Duration) error {
-	all, err := askUntil(ctx, a.client(), path, q, timeout, func(all coverage.Readinesses) bool { return all.Ready })
-	if err != nil {
-		return err
-	}
+func (a *app) reportKeys(all coverage.Readinesses, keys []coverage.Wanted, timeout time.Duration) error {
 	if len(all.Keys) != len(keys) { // it has answered for the first key only
 		return errors.New("the daemon is older than this program and waits for one key at a time: restart the daemon, or name one key")
 	}
@@ -118,19 +129,6 @@ func (a *app) waitForAll(ctx context.Context, path string, q url.Values, keys []
 	}
 	return &exitError{notReady, errors.New(printable(fmt.Sprintf("after %s, the %d keys are together on %d of the required %s. %s",
 		timeout, len(keys), len(all.Nodes), count(all.Wanted, "node"), strings.Join(lacks, "; "))))}
-}
-
-// askUntil asks again until the answer is ready or the time is over.
-func askUntil[T any](ctx context.Context, cl *api.Client, path string, q url.Values, timeout time.Duration, ready func(T) bool) (T, error) {
-	until := time.Now().Add(timeout)
-	for {
-		turn := min(max(0, time.Until(until)), waitTurn)
-		q.Set("wait", strconv.Itoa(int((turn+time.Second-1)/time.Second))) // the daemon counts in seconds
-		r, err := get[T](ctx, cl, path+"?"+q.Encode())
-		if err != nil || ready(r) || time.Until(until) <= 0 {
-			return r, err
-		}
-	}
 }
 
 func readyRows(r coverage.Readiness, row func(...any)) {

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"net/http"
+	"reflect"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httperr"
@@ -67,6 +68,9 @@ func readRequest[Q, A any](c *call, op api.Op[Q, A]) (q Q, body []byte, err erro
 }
 
 func respond(c *call, response any) error {
+	if v := reflect.ValueOf(response); v.Kind() == reflect.Pointer && v.IsNil() {
+		response = api.None{}
+	}
 	status := http.StatusOK
 	switch r := response.(type) {
 	case api.File: // sent by the handler

@@ -72,7 +72,7 @@ func allRoutes() []route {
 		hsmRoutes(), slotRoutes(), codeRoutes(), custodyRoutes(), applicationRoutes(), signingClientRoutes(),
 
 		// Keys and backups.
-
+		keyRoutes(), coverageRoutes(), certificateRoutes(), waitingRoutes(), packageRoutes(),
 	)
 }
 

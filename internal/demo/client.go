@@ -39,7 +39,5 @@ func (c client) firstCode(ctx context.Context) (string, error) {
 }
 
 func (c client) coverage(ctx context.Context) ([]coverage.KeyCoverage, error) {
-	var resp []coverage.KeyCoverage
-	err := c.api.Do(ctx, http.MethodGet, "/coverage", nil, &resp)
-	return resp, err
+	return api.ListKeys.Call(ctx, c.api, api.ListKeysRequest{})
 }

@@ -179,7 +179,9 @@ func (r removal) elsewhere() string {
 // Destructions are the orders to destroy keys everywhere, the newest first. What one node says to have destroyed counts for
 // those that see the same token, too, unless they have shown the key with their slot open.
 func Destructions(s *cluster.State) []cluster.Destruction {
-	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b cluster.Destruction) int { return b.Time.Compare(a.Time) })
+	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b cluster.Destruction) int {
+		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
+	})
 	for i, d := range list {
 		slot, held := s.Slots[d.Slot], s.Keys[d.Slot]
 		if d.Open() == 0 || d.Open() == len(d.Nodes) {

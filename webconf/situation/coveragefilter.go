@@ -1,11 +1,14 @@
 package situation
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // A KeyFilter says which keys are wanted.
@@ -14,6 +17,20 @@ type KeyFilter struct {
 	Show string // one of the words of KeyChoices; empty: all keys
 	Node string // on which node it is to be so; empty: on any. All keys of a node are those that it holds
 	Text string // in label, ID or fingerprint
+}
+
+// NewKeyFilter returns the filter that somebody asks for, or an error if show is not one of KeyChoices.
+func NewKeyFilter(slot, show, node, text string) (KeyFilter, error) {
+	var known []string
+	for _, choice := range KeyChoices {
+		if choice.Word == show {
+			return KeyFilter{Slot: slot, Show: show, Node: node, Text: strings.TrimSpace(text)}, nil
+		}
+		if choice.Word != "" {
+			known = append(known, choice.Word)
+		}
+	}
+	return KeyFilter{}, &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("coverage cannot show %q; there are %s", show, words.And(known))}
 }
 
 // What a filter can show besides a single presence.

@@ -1,0 +1,139 @@
+package api
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/inventory"
+	"github.com/keyferry/keyferry/node/issuing"
+)
+
+// GetKey returns a key with its state on each node, its certificates and its newest backup.
+var GetKey = declare[GetKeyResponse](Spec{
+	Name: "GetKey", Summary: "Get a key",
+	Method: get, Path: "/slots/:label/key/:fingerprint", May: cluster.MayView, Reach: Network,
+}, exampleKey)
+
+// GetKeyResponse is the response of GetKey.
+type GetKeyResponse struct {
+	coverage.KeyDetails
+	BackedUp backedup.Fallback `json:"backed_up"`                 // What would restore the key if it were lost.
+	Sealing  string            `json:"sealing,omitempty"`         // What the key waits for before it is sealed.
+	Clients  []string          `json:"signing_clients,omitempty"` // The signing clients that may use the key.
+}
+
+// GetKeyAccess returns who can use or obtain a key, and how. The key may be one that is only in
+// escrow or on removed tokens.
+var GetKeyAccess = declare[whocan.Answer](Spec{
+	Name: "GetKeyAccess", Summary: "Show who can use a key",
+	Method: get, Path: "/slots/:label/key/:fingerprint/access", May: cluster.MayView, Reach: Network,
+}, exampleKey)
+
+// ListKeyTypes returns the types of keys that this node's token can create. The slot must be
+// active on this node.
+var ListKeyTypes = declare[[]issuing.KeyType](Spec{
+	Name: "ListKeyTypes", Summary: "List the types of keys that a token can create",
+	Method: get, Path: "/slots/:label/keys/types", May: cluster.MayView, Reach: Network,
+}, exampleSlot)
+
+// CreateKey creates a key pair on this node's token. A slow HSM can take minutes, and continues if
+// the caller disconnects. Other nodes get the key as the policy of the slot says: use WaitForKeys
+// before you rely on it.
+var CreateKey = declare[issuing.Created](Spec{
+	Name: "CreateKey", Summary: "Create a key",
+	Method: post, Path: "/slots/:label/keys", May: cluster.MayManageKeys, Reach: Network,
+}, CreateKeyRequest{exampleSlot, issuing.NewKey{Type: "ec-p384", Label: "root-ca"}})
+
+// CreateKeyRequest is the request of CreateKey.
+type CreateKeyRequest struct {
+	SlotRef
+	issuing.NewKey
+}
+
+// GetTransportKey returns the public key for which a private key is wrapped before ImportKey. It
+// belongs to this node's token, so send both requests to the same node.
+var GetTransportKey = declare[GetTransportKeyResponse](Spec{
+	Name: "GetTransportKey", Summary: "Get the public key for importing private keys",
+	Method: get, Path: "/slots/:label/keys/receiver", May: cluster.MayManageKeys, Reach: Network,
+}, exampleSlot)
+
+// GetTransportKeyResponse is the response of GetTransportKey.
+type GetTransportKeyResponse struct {
+	Transport []byte `json:"transport"` // An uncompressed P-521 point.
+}
+
+// ImportKey stores a private key on this node's token. The caller wraps it for the key from
+// GetTransportKey, as "keyferry keys import" does, so the node never has it in plaintext. The
+// binary values of the example are placeholders.
+var ImportKey = declare[issuing.Created](Spec{
+	Name: "ImportKey", Summary: "Import a wrapped private key",
+	Method: post, Path: "/slots/:label/keys/import", May: cluster.MayManageKeys, Reach: Network,
+}, ImportKeyRequest{exampleSlot, issuing.BroughtKey{
+	NewKey:  issuing.NewKey{Label: "www"},
+	Carried: hsm.Carried{Ephemeral: []byte("example-point"), PackageKey: []byte("example-package-key"), Blob: []byte("example-blob")},
+	Public:  []byte("example-public-key"),
+}})
+
+// ImportKeyRequest is the request of ImportKey.
+type ImportKeyRequest struct {
+	SlotRef
+	issuing.BroughtKey
+}
+
+// RenameKey changes the label or ID of a key on this node's token, and of its public key and
+// certificates. Other nodes follow if the keys of the slot are copied automatically or after release.
+var RenameKey = declare[KeyChange](Spec{
+	Name: "RenameKey", Summary: "Rename a key",
+	Method: post, Path: "/slots/:label/key/:fingerprint/rename", May: cluster.MayManageKeys, Reach: Network,
+}, RenameKeyRequest{exampleKey, inventory.NewNames{Label: "root-ca-2026"}})
+
+// RenameKeyRequest is the request of RenameKey.
+type RenameKeyRequest struct {
+	KeyRef
+	inventory.NewNames
+}
+
+// A KeyChange says which key was changed, and where.
+type KeyChange struct {
+	Fingerprint string `json:"fingerprint"`          // The fingerprint of the key.
+	Node        string `json:"node"`                 // The node that has changed its token.
+	SameToken   string `json:"same_token,omitempty"` // Other nodes that see the same token, separated by spaces.
+	Slot        string `json:"slot"`                 // The label of the slot.
+}
+
+// RemoveKey removes a key from this node's token, with its public key and certificates. Other nodes
+// keep it, and it is not copied back before RestoreRemovedKeys.
+var RemoveKey = declare[KeyChange](Spec{
+	Name: "RemoveKey", Summary: "Remove a key from one node",
+	Method: post, Path: "/slots/:label/key/:fingerprint/remove", May: cluster.MayManageKeys, Reach: Network,
+}, RemoveKeyRequest{KeyRef: exampleKey, Name: "root-ca"})
+
+// RemoveKeyRequest is the request of RemoveKey.
+type RemoveKeyRequest struct {
+	KeyRef
+	Name string `json:"name"`          // As a confirmation: the label of the key on this node, or its ID if it has no label.
+	Last bool   `json:"last,omitzero"` // Remove the key even if no other token has it.
+}
+
+// DestroyKey orders every node to destroy a key. Each does so as soon as its slot is active, and
+// ListDestroyedKeys shows the progress. Only a backup or escrow can restore the key.
+var DestroyKey = declare[cluster.Destruction](Spec{
+	Name: "DestroyKey", Summary: "Destroy a key on every node",
+	Method: post, Path: "/slots/:label/key/:fingerprint/destroy", May: cluster.MayManageKeys, Reach: Network,
+}, DestroyKeyRequest{KeyRef: exampleKey, Label: "root-ca", Reason: "The CA has been retired."})
+
+// DestroyKeyRequest is the request of DestroyKey.
+type DestroyKeyRequest struct {
+	KeyRef
+	Label  string `json:"label"`           // As a confirmation: the label of the key, which is empty if it has none.
+	Reason string `json:"reason,omitzero"` // Why it is destroyed, for the audit log.
+}
+
+// ListDestroyedKeys returns the orders to destroy keys with the progress on each node, the newest
+// first. If there are none and no page is requested, the response is null.
+var ListDestroyedKeys = declare[[]cluster.Destruction](Spec{
+	Name: "ListDestroyedKeys", Summary: "List destroyed keys",
+	Method: get, Path: "/keys/destroyed", May: cluster.MayView, Reach: Network,
+}, Page{})

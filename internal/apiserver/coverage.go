@@ -1,0 +1,111 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+func coverageRoutes() []route {
+	return []route{
+		handle(api.ListKeys, listKeys),
+		handle(api.ListKeylessCertificates, listKeylessCertificates),
+		handle(api.WaitForKeys, waitForKeys),
+		handle(api.AcceptKey, acceptKey),
+		handle(api.ReportKeyAgain, reportKeyAgain),
+	}
+}
+
+// checkSlotFilter refuses a filter for a slot that does not exist. A program would take the empty list for good news.
+func (c *call) checkSlotFilter(slot string) error {
+	if _, ok := c.m.State().Slots[slot]; !ok && slot != "" {
+		return httperr.NotFound("there is no slot %q", acts.Clipped(slot))
+	}
+	return nil
+}
+
+func listKeys(c *call, q api.ListKeysRequest) ([]coverage.KeyCoverage, error) {
+	filter, err := situation.NewKeyFilter(q.Slot, q.Show, q.Node, q.Text)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.checkSlotFilter(q.Slot); err != nil {
+		return nil, err
+	}
+	if _, ok := c.m.State().Nodes[q.Node]; !ok && q.Node != "" {
+		return nil, httperr.NotFound("no node %q is a member of this cluster", q.Node)
+	}
+	for _, s := range c.m.Slots.Here() {
+		if s.State != cluster.Active || q.Slot != "" && s.Label != q.Slot {
+			continue
+		}
+		if err := c.m.Keys.Look(c.ctx, s.Label); err != nil {
+			c.cfg.Log.Warn("the keys of a slot cannot be listed", "slot", s.Label, "error", err)
+		}
+	}
+	return paginate(c, q.Page, filter.Of(c.m.Keys.Coverage()), func(k coverage.KeyCoverage) string { return k.Key.Fingerprint + k.Slot })
+}
+
+func listKeylessCertificates(c *call, q api.ListKeylessCertificatesRequest) ([]keysync.KeylessCertificate, error) {
+	if err := c.checkSlotFilter(q.Slot); err != nil {
+		return nil, err
+	}
+	list := keysync.KeylessCertificates(c.m.State(), q.Slot, c.m.Peers.Seen)
+	return paginate(c, q.Page, list, func(k keysync.KeylessCertificate) string { return k.SHA256 + k.Slot })
+}
+
+func waitForKeys(c *call, q api.WaitForKeysRequest) (r api.Either[coverage.Readiness, coverage.Readinesses], err error) {
+	keys, err := coverage.WantedKeys(q.Slot, q.Labels, q.IDs, int(min(q.Nodes, 1e6)))
+	if err != nil {
+		return r, err
+	}
+	wait := waitTime(q.Wait)
+	c.extendDeadline(wait + httpserve.ListKeysTimeout)
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	defer context.AfterFunc(c.cfg.Running, cancel)()
+	all, err := c.m.Keys.AllReady(ctx, keys, wait)
+	if errors.Is(err, context.Canceled) && c.cfg.Running.Err() != nil {
+		return r, httperr.New(http.StatusServiceUnavailable, api.Unavailable, "this node is shutting down: try again when it is running")
+	}
+	if len(all.Keys) == 1 {
+		r.First = &all.Keys[0]
+	} else {
+		r.Second = &all
+	}
+	return r, err
+}
+
+func acceptKey(c *call, q api.AcceptKeyRequest) (*coverage.KeyCoverage, error) {
+	return c.decideKey(q.KeyRef, func(fp string) error { return c.m.Keys.Accept(c.ctx, c.actor, q.Slot, fp, q.Reason) })
+}
+
+func reportKeyAgain(c *call, q api.KeyRef) (*coverage.KeyCoverage, error) {
+	return c.decideKey(q, func(fp string) error { return c.m.Keys.ReportAgain(c.ctx, c.actor, q.Slot, fp) })
+}
+
+// decideKey records a decision about a key. It returns the key's coverage afterwards, or nil if the key is gone by then.
+func (c *call) decideKey(key api.KeyRef, decide func(fingerprint string) error) (*coverage.KeyCoverage, error) {
+	fp, err := c.findKey(key)
+	if err != nil {
+		return nil, err
+	}
+	if err := decide(fp); err != nil {
+		return nil, err
+	}
+	for _, k := range c.m.Keys.Coverage() {
+		if k.Slot == key.Slot && k.Key.Fingerprint == fp {
+			return &k, nil
+		}
+	}
+	return nil, nil
+}
