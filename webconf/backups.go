@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -20,7 +21,7 @@ func backupRoutes() []route {
 	return []route{
 		{get, "/backups", cluster.MayView, backupsPage, none},
 		{post, "/backups", cluster.MayMakeBackups, createBackup, small},
-		{post, "/backups/file", cluster.MayMakeBackups, downloadBackup, small},
+		{post, "/backups/file", cluster.MayMakeBackups, fileOf(api.DownloadBackup), small},
 		{post, "/backups/plan", cluster.MayManageBackups, planBackups, small},
 		{get, "/backups/code", cluster.MayManageBackups, recoveryCodePage, none},
 		{post, "/backups/code", cluster.MayManageBackups, newRecoveryCode, small},
@@ -30,7 +31,7 @@ func backupRoutes() []route {
 		{get, drillCardsPath + ":id", cluster.MayDrill, drillCardsPage, none},
 		{post, drillCardsPath + ":id", cluster.MayDrill, giveDrillCard, small},
 		{get, paths.Drills + "/:id", cluster.MayView, drilledPage, none},
-		{get, paths.Drills + "/:id/jws", cluster.MayView, drilledFile, none},
+		{get, paths.Drills + "/:id/jws", cluster.MayView, fileOf(api.DownloadDrill), none},
 		{get, "/backups/accounts", cluster.MayView, closedAccountsPage, none},
 		{post, "/backups/accounts", cluster.MayManageAccounts, openAccounts, small},
 	}

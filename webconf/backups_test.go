@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -118,6 +119,9 @@ func TestBackupsByPages(t *testing.T) {
 	file := b.post("/backups/file")
 	if name := file.header.Get("Content-Disposition"); file.status != http.StatusOK || !strings.Contains(name, "keyferry-") {
 		t.Fatalf("the download is %d, %s", file.status, name)
+	}
+	if length := file.header.Get("Content-Length"); length != strconv.Itoa(len(file.body)) {
+		t.Errorf("the download has %d bytes, and announces %q", len(file.body), length)
 	}
 	if strings.Contains(a.log.String(), code) {
 		t.Error("the recovery code is in the log")

@@ -20,13 +20,6 @@ func checklistRoutes() []route {
 	}
 }
 
-func apiChecklistRoutes() []route {
-	return []route{
-		{get, v1 + paths.Checklist, cluster.MayView, answer(apiChecklist), none},
-		{post, v1 + paths.Checklist + "/dismiss", cluster.MayManageBackups, answerTo(apiDismissItem), chosen},
-	}
-}
-
 // landing is where a person goes after logging in: to the checklist of an unfinished restore, unless they asked for a page.
 func (c *call) landing(next string) string {
 	if next = localPath(next); next == "/" && c.m.State().Unfinished() {
@@ -143,13 +136,4 @@ func dismissItem(c *call) error {
 		return c.again(f, "reason", err, showChecklist)
 	}
 	return c.done(paths.Checklist, "Your decision is recorded in the audit log.")
-}
-
-func apiChecklist(c *call) (checklist.List, error) { return c.m.Restores.Checklist() }
-
-func apiDismissItem(c *call, d checklist.Dismissal) (checklist.List, error) {
-	if err := c.m.Restores.Dismiss(c.Request().Context(), c.actor, d); err != nil {
-		return checklist.List{}, err
-	}
-	return apiChecklist(c)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 )
@@ -79,5 +80,5 @@ func TestDestinationsByPages(t *testing.T) {
 	z.Write(file)
 	z.Close()
 	b.follow(b.sendBackup(compressed.Bytes(), code)).wants(t, http.StatusOK, "Nothing has been restored yet")
-	b.sendForm("/backups/keys", file, slices.Repeat([]string{"slot", "CA"}, mostBackupFields)...).wants(t, http.StatusUnprocessableEntity, "more than 1000 fields")
+	b.sendForm("/backups/keys", file, slices.Repeat([]string{"slot", "CA"}, httpserve.MaxBackupFields)...).wants(t, http.StatusUnprocessableEntity, "more than 1000 fields")
 }

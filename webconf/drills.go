@@ -1,14 +1,11 @@
 package webconf
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"net/url"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
@@ -36,27 +33,13 @@ func drillPageOf(v drillView, f *form) page {
 	return page{Name: "drill", Title: "Run a drill", Nav: "/backups", Crumbs: []crumb{{"Backups", "/backups"}}, Form: f, Data: v}
 }
 
-// drill begins a drill with the backup and recovery code of a form. Where smart cards protect the keys, it waits for them.
-func (c *call) drill() (job string, waits *restore.Opened, err error) {
-	s, err := c.backupForm()
-	defer s.close()
-	if err != nil {
-		return "", nil, err
-	}
-	j, waits, err := c.m.Restores.Drill(c.Request().Context(), c.actor, s.file, s.size, s.typed, s.slots...)
-	if j != nil {
-		job = j.ID
-	}
-	return job, waits, err
-}
-
 func startDrill(c *call) error {
-	id, waits, err := c.drill()
+	job, waits, err := httpserve.StartDrill(c, c.m, c.actor)
 	if err == nil && waits != nil {
 		return c.redirect(drillCardsPath + url.PathEscape(waits.ID))
 	}
 	if err == nil {
-		return c.redirect(paths.Job(id))
+		return c.redirect(paths.Job(job.ID))
 	}
 	httpserve.DrainBody(c)
 	f := &form{Name: "backup", status: http.StatusUnprocessableEntity}
@@ -95,62 +78,6 @@ func giveDrillCard(c *call) error {
 	return c.done(drillCardsPath+url.PathEscape(r.ID), "The card has been read. "+words.Plural(r.Cards.Missing, "card")+" still needed.")
 }
 
-// A begunDrill is a job, or what it waits for.
-type begunDrill struct {
-	accepted
-	Waits *restore.Opened `json:"waits,omitempty"`
-}
-
-func apiDrill(c *call) (j begunDrill, err error) {
-	if err := c.kind("multipart/form-data"); err != nil {
-		return j, err
-	}
-	var id string
-	if id, j.Waits, err = c.drill(); err != nil {
-		httpserve.DrainBody(c)
-	} else if id != "" {
-		j.Job, err = c.job(id, 0)
-	}
-	return j, err
-}
-
-func apiGiveDrillCard(c *call, open restore.Opened, q cardAnswer) (restore.Opened, error) {
-	return c.m.Restores.GiveDrillCard(c.Request().Context(), c.actor, open.ID, []byte(q.Answer))
-}
-
-func apiWaitingDrill(c *call) (restore.Opened, error) {
-	return c.m.Restores.WaitingDrill(c.actor, c.Param("id"))
-}
-
-// drilled finds and verifies the result that the address names.
-func (c *call) drilled() (syncpkg.Drill, string, error) {
-	ctx, cancel := context.WithTimeout(c.Request().Context(), peerTime)
-	defer cancel()
-	d, jws, err := c.m.Restores.Drilled(ctx, c.Param("id"))
-	if err != nil && httperr.Classify(err).Code == "internal" {
-		err = httperr.New(http.StatusServiceUnavailable, api.Unavailable, "the result cannot be shown now: %w", err)
-	}
-	return d, jws, err
-}
-
-func apiDrilled(c *call) (syncpkg.Drill, error) {
-	d, _, err := c.drilled()
-	return d, err
-}
-
-func drilledFile(c *call) error {
-	d, jws, err := c.drilled()
-	if err != nil {
-		return err
-	}
-	httpserve.Attach(c, drillName(d))
-	return c.Blob(http.StatusOK, "application/jose", []byte(jws))
-}
-
-func drillName(d syncpkg.Drill) string {
-	return "keyferry-drill-" + d.Node + "-" + d.Time.UTC().Format("20060102T150405Z") + ".jws"
-}
-
 type drilledView struct {
 	Drill    syncpkg.Drill
 	Sum      cluster.Drill
@@ -161,7 +88,7 @@ type drilledView struct {
 }
 
 func drilledPage(c *call) error {
-	d, jws, err := c.drilled()
+	d, jws, err := httpserve.FindDrill(c.Request().Context(), c.m, c.Param("id"))
 	if err != nil {
 		return err
 	}
@@ -175,7 +102,7 @@ func drilledPage(c *call) error {
 }
 
 func newDrilledView(d syncpkg.Drill, jws, id string) drilledView {
-	return drilledView{Drill: d, Keys: d.Keys[:min(len(d.Keys), mostDrilled)], FileName: drillName(d), Path: paths.Drill(id), KeyPath: paths.IdentityKey(d.Node, signedBy(jws))}
+	return drilledView{Drill: d, Keys: d.Keys[:min(len(d.Keys), mostDrilled)], FileName: httpserve.DrillFileName(d), Path: paths.Drill(id), KeyPath: paths.IdentityKey(d.Node, signedBy(jws))}
 }
 
 func drilledPageOf(v drilledView) page {

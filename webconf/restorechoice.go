@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -8,6 +9,25 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/backups"
 )
+
+// listTime is how long a page waits for the destinations.
+const listTime = 3 * time.Second
+
+// storedBackups lists the newest backups that this node can read, for a choice on a page. They are followed by the destinations that
+// cannot be listed, which have no File.
+func (c *call) storedBackups() []backups.Stored { return c.offeredBackups(backups.Newest) }
+
+// offeredBackups is storedBackups with another choice than the newest.
+func (c *call) offeredBackups(best func(list []backups.Stored, most int) []backups.Stored) []backups.Stored {
+	ctx, cancel := context.WithTimeout(c.Request().Context(), listTime)
+	defer cancel()
+	list, _ := c.m.Backups.List(ctx) // the list has the errors
+	offered := best(list, mostStored)
+	return append(offered, slices.DeleteFunc(list, func(s backups.Stored) bool { return s.File != "" })...)
+}
+
+// mostStored is how many backups a page offers.
+const mostStored = 30
 
 // bestForKeys chooses the backups from which keys can be restored, the most promising first. The newest is not always the best:
 // a restored cluster creates backups before its keys are back.

@@ -2,14 +2,11 @@ package webconf
 
 import (
 	"errors"
-	"io"
-	"mime/multipart"
 	"net/http"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/restore"
@@ -64,7 +61,7 @@ func showRestoreKeys(c *call, v openedView, f *form) error {
 
 // openBackupKeys takes a backup and the recovery code from a form, and leads to what is in it.
 func openBackupKeys(c *call) error {
-	r, err := c.openBackup()
+	r, err := httpserve.OpenBackup(c, c.m, c.actor)
 	if err == nil {
 		return c.redirect(restorePath + "/" + r.ID)
 	}
@@ -81,31 +78,6 @@ func openBackupKeys(c *call) error {
 		return err
 	}
 	return chooseBackup(c, f)
-}
-
-// openBackup reads a form with a backup, the recovery code, and maybe slots. The backup goes to disk, and is gone when the request
-// ends.
-func (c *call) openBackup() (r restore.Opened, err error) {
-	s, err := c.backupForm()
-	defer s.close()
-	if err != nil {
-		return r, err
-	}
-	return c.m.Restores.Open(c.Request().Context(), c.actor, s.file, s.size, s.typed, s.slots...)
-}
-
-// shortField reads a field that is no file.
-func shortField(p *multipart.Part) ([]byte, error) {
-	b := make([]byte, 1<<10)
-	n, err := io.ReadFull(p, b)
-	if err == nil {
-		clear(b)
-		return nil, httperr.Invalid("A field of the form is too long.")
-	}
-	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, err
-	}
-	return b[:n], nil
 }
 
 func openedBackupPage(c *call) error { return showOpenedBackup(c, newForm("restore", nil)) }
@@ -163,33 +135,4 @@ func awaitApprovals(c *call, why error) error {
 		}
 	}
 	return c.done(restorePath+"/"+open.ID, words.Sentence(why.Error()))
-}
-
-func apiOpenBackupKeys(c *call) (restore.Opened, error) {
-	if err := c.kind("multipart/form-data"); err != nil {
-		return restore.Opened{}, err
-	}
-	r, err := c.openBackup()
-	if err != nil {
-		httpserve.DrainBody(c)
-	}
-	return r, err
-}
-
-func apiOpenedBackup(c *call) (restore.Opened, error) {
-	return c.m.Restores.Opened(c.actor, c.Param("id"))
-}
-
-func apiRestoreBackupKeys(c *call, open restore.Opened, q restore.Choice) (list []acts.Job, err error) {
-	q.ID = open.ID
-	c.patience(uploadTime)
-	jobs, err := c.m.Restores.Restore(c.Request().Context(), c.actor, q)
-	for _, j := range jobs {
-		now, jerr := c.job(j.ID, 0)
-		if jerr != nil {
-			return list, jerr
-		}
-		list = append(list, now)
-	}
-	return list, err
 }

@@ -281,7 +281,7 @@ const v1 = "/api/v1"
 
 // apiRoutes is the JSON API of the Unix socket.
 func apiRoutes() []route {
-	return slices.Concat(apiClusterRoutes(), apiKeyRoutes(), apiPeopleRoutes(), apiWorkRoutes(), apiBackupRoutes(), apiChecklistRoutes(), apiDestinationRoutes(), apiCardRoutes(), apiEscrowRoutes(), apiNotificationRoutes())
+	return slices.Concat(apiClusterRoutes(), apiPeopleRoutes(), apiWorkRoutes(), apiNotificationRoutes())
 }
 
 // apiClusterRoutes is the nodes, their identities and trust.
@@ -317,15 +317,6 @@ func apiClusterRoutes() []route {
 		{put, v1 + "/identity/trust/:trusting/:trusted", cluster.MayManageTrust, answerTo(apiMakeTrust), small},
 		{remove, v1 + "/identity/trust/:trusting/:trusted", cluster.MayManageTrust, answer(apiRemoveTrust), none},
 		{post, v1 + "/first-code", public, answerTo(apiFirstCode), small},
-	}
-}
-
-// apiKeyRoutes is how keys travel.
-func apiKeyRoutes() []route {
-	return []route{
-		{post, v1 + restorePath, cluster.MaySynchronize, answer(apiOpenBackupKeys), maxBackup},
-		{get, v1 + restorePath + "/:id", cluster.MaySynchronize, answer(apiOpenedBackup), none},
-		{post, v1 + restorePath + "/:id", cluster.MaySynchronize, answerAbout(apiOpenedBackup, apiRestoreBackupKeys), chosen},
 	}
 }
 

@@ -3,25 +3,27 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/keyferry/keyferry/card"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/restore"
 	"github.com/spf13/cobra"
 )
-
-type openedBackup = restore.Opened
 
 func (a *app) backupCards() *cobra.Command {
 	c := a.dataFlag(&cobra.Command{
 		Use:   "cards",
 		Short: "Show, register and choose the smart cards that protect the keys in backups",
 		Args:  cobra.NoArgs,
-		RunE:  list(a, at("/backups"), func(v backups.View, row func(...any)) { cardsTable(v.Cards, row) }),
+		RunE:  call(a, api.GetBackupStatus, nil, func(v backups.View, row func(...any)) { cardsTable(v.Cards, row) }),
 	})
 	c.AddCommand(a.cardsAdd(), a.cardsUse(), a.cardsHolder(), a.cardsRemove())
 	return c
+}
+
+// showCards prints the smart cards after a change, or returns the error of that change.
+func (a *app) showCards(v backups.View, err error) error {
+	return a.show(v.Cards, err, func(row func(...any)) { cardsTable(v.Cards, row) })
 }
 
 func cardsTable(v backups.CardsView, row func(...any)) {
@@ -60,7 +62,7 @@ machine. With --reader, use a card in a reader of this machine.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cl := a.client()
-			r, err := post[backups.CardRequest](c.Context(), cl, "/backups/cards/request", map[string]string{"holder": args[0]})
+			r, err := api.CreateCardRequest.Call(c.Context(), cl, api.CardHolder{Holder: args[0]})
 			if err != nil {
 				return err
 			}
@@ -80,8 +82,7 @@ machine. With --reader, use a card in a reader of this machine.`,
 			if err != nil {
 				return err
 			}
-			v, err := post[backups.View](c.Context(), cl, "/backups/cards", map[string]string{"answer": answer})
-			return a.show(v.Cards, err, func(row func(...any)) { cardsTable(v.Cards, row) })
+			return a.showCards(api.AddCard.Call(c.Context(), cl, api.CardAnswer{Answer: answer}))
 		},
 	}))
 	c.Flags().BoolVar(&here, "reader", false, "use a card in a reader of this machine")
@@ -103,6 +104,10 @@ choose other cards later, for example when one is lost. Several cards of one per
 		Example: "  keyferry backup cards use --need 2 \"Anna Berg\" Bob Carla",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
+			cl := a.client()
+			if err := cl.Check(api.UseCards.Operation); err != nil {
+				return err
+			}
 			if need < 1 {
 				return errors.New("say with --need how many of the cards are needed")
 			}
@@ -112,9 +117,7 @@ choose other cards later, for example when one is lost. Several cards of one per
 			if err := a.confirm(yes, fmt.Sprintf("From now on, the keys in backups open only with the recovery code and %d of these %s. This cannot be undone. Continue?", need, count(len(args), "card"))); err != nil {
 				return err
 			}
-			var v backups.View
-			err := a.client().Do(c.Context(), http.MethodPut, "/backups/cards", map[string]any{"need": need, "cards": args}, &v)
-			return a.show(v.Cards, err, func(row func(...any)) { cardsTable(v.Cards, row) })
+			return a.showCards(api.UseCards.Call(c.Context(), cl, api.UseCardsRequest{Need: need, Cards: args}))
 		},
 	})
 	c.Flags().IntVar(&need, "need", 0, "how many of the cards are needed (`number`)")
@@ -130,8 +133,7 @@ func (a *app) cardsHolder() *cobra.Command {
 so that the old holder cannot use it.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			v, err := post[backups.View](c.Context(), a.client(), "/backups/cards/holder", map[string]string{"card": args[0], "holder": args[1]})
-			return a.show(v.Cards, err, func(row func(...any)) { cardsTable(v.Cards, row) })
+			return a.showCards(api.SetCardHolder.Call(c.Context(), a.client(), api.SetCardHolderRequest{Card: args[0], Holder: args[1]}))
 		},
 	})
 }
@@ -142,8 +144,7 @@ func (a *app) cardsRemove() *cobra.Command {
 		Short: "Remove a card that does not open the keys in backups",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			v, err := post[backups.View](c.Context(), a.client(), "/backups/cards/remove", map[string]string{"card": args[0]})
-			return a.show(v.Cards, err, func(row func(...any)) { cardsTable(v.Cards, row) })
+			return a.showCards(api.RemoveCard.Call(c.Context(), a.client(), api.RemoveCardRequest{Card: args[0]}))
 		},
 	})
 }

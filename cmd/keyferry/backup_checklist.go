@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/checklist"
 	"github.com/spf13/cobra"
 )
@@ -17,7 +18,7 @@ func (a *app) backupChecklist() *cobra.Command {
 the owner certificate and a fresh backup. The status has a problem until each item is done or dismissed.
 More in docs/guides/after-a-restore.md.`,
 		Args: cobra.NoArgs,
-		RunE: list(a, at("/backups/checklist"), checklistTable),
+		RunE: call(a, api.GetChecklist, nil, checklistTable),
 	})
 	c.AddCommand(a.dismissItem())
 	return c
@@ -69,23 +70,19 @@ For keys, name them with --key, or give only --slot for all missing keys of that
 open while other keys are missing.`,
 		Example: "  keyferry backup checklist dismiss nodes --reason \"two nodes are enough\"\n  keyferry backup checklist dismiss keys --key test-2025 --reason \"no longer used\"",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: call(a, api.DismissChecklistItem, func(_ *cobra.Command, args []string) (checklist.Dismissal, error) {
 			d := checklist.Dismissal{Item: args[0], Reason: reason}
 			for _, name := range keys {
 				if name == "" { // an empty variable in a script must not select the whole slot
-					return errors.New("--key is empty: give the label or fingerprint of a key")
+					return d, errors.New("--key is empty: give the label or fingerprint of a key")
 				}
 				d.Keys = append(d.Keys, checklist.Key{Slot: slot, Name: name})
 			}
 			if len(keys) == 0 && slot != "" {
 				d.Keys = []checklist.Key{{Slot: slot}}
 			}
-			l, err := post[checklist.List](c.Context(), a.client(), "/backups/checklist/dismiss", d)
-			if err != nil {
-				return err
-			}
-			return a.print(l, func(row func(...any)) { checklistTable(l, row) })
-		},
+			return d, nil
+		}, checklistTable),
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`text` that says why, for the audit log")
 	c.Flags().StringArrayVar(&keys, "key", nil, "`label` or fingerprint of a missing key; can be repeated")

@@ -3,16 +3,16 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/restore"
 )
 
 // restoreCluster restores a lost cluster on this node, as some people. With dryRun it only shows what that takes.
 func (a *app) restoreCluster(ctx context.Context, from backupSource, people []string, yes, dryRun bool) error {
-	var v restore.ClusterView
-	if err := upload(ctx, a.client(), "/restore/file", from.file, &v); err != nil {
+	cl := a.client()
+	if _, err := api.UploadBackup.Call(ctx, cl, api.UploadBackupRequest{File: from.file}); err != nil {
 		return err
 	}
 	prompts := []string{"Recovery code"}
@@ -25,8 +25,9 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	if err != nil {
 		return err
 	}
-	code := string(secrets[0])
-	if v, err = post[restore.ClusterView](ctx, a.client(), "/restore/preview", map[string]string{"code": code}); err != nil {
+	code := api.RecoveryCode{Code: string(secrets[0])}
+	v, err := api.PreviewRestore.Call(ctx, cl, code)
+	if err != nil {
 		return err
 	}
 	if dryRun {
@@ -52,7 +53,7 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	for i, name := range people {
 		who = append(who, restore.Credentials{Name: name, Password: string(secrets[i+1])})
 	}
-	if err := a.client().Do(ctx, http.MethodPost, "/restore", map[string]any{"code": code, "people": who}, nil); err != nil {
+	if _, err := api.RestoreCluster.Call(ctx, cl, api.RestoreClusterRequest{RecoveryCode: code, People: who}); err != nil {
 		return err
 	}
 	fmt.Fprintln(a.out, `The cluster is restored, with this node as its only one. Log in to WebConf, or run "keyferry backup checklist", to see what is left to do.`)

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/spf13/cobra"
 )
@@ -27,7 +27,7 @@ backups by schedule and after changes, and store them in the destinations that [
 their configuration, or else in their data directory.
 More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
-		RunE: list(a, at("/backups"), backupsTable),
+		RunE: call(a, api.GetBackupStatus, nil, backupsTable),
 	})
 	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(), a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards())
 	return c
@@ -92,10 +92,11 @@ replaced. With --replace, create another code. Older backups still need the old 
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cl := a.client()
+			if err := cl.Check(api.ConfirmRecoveryCode.Operation); err != nil {
+				return err
+			}
 			if !again {
-				made, err := post[struct {
-					Code string `json:"code"`
-				}](c.Context(), cl, "/backups/code", map[string]bool{"replace": replace})
+				made, err := api.CreateRecoveryCode.Call(c.Context(), cl, api.CreateRecoveryCodeRequest{Replace: replace})
 				if err != nil {
 					return err
 				}
@@ -107,11 +108,9 @@ replaced. With --replace, create another code. Older backups still need the old 
 				return err
 			}
 			defer clear(typed[0])
-			var v backups.View
-			if err := cl.Do(c.Context(), http.MethodPut, "/backups/code", struct {
-				Code  string `json:"code"`
-				Again bool   `json:"again,omitempty"`
-			}{string(typed[0]), again}, &v); err != nil {
+			q := api.ConfirmRecoveryCodeRequest{RecoveryCode: api.RecoveryCode{Code: string(typed[0])}, Again: again}
+			v, err := api.ConfirmRecoveryCode.Call(c.Context(), cl, q)
+			if err != nil {
 				return err
 			}
 			fmt.Fprintf(a.out, "The recovery code is correct. Its check value is %s: write it on the paper, too.\n", v.Code.Check)
@@ -136,7 +135,7 @@ this machine instead; such a file does not count as a stored backup.`,
 			if file != "" {
 				return a.backupTo(c.Context(), file)
 			}
-			n, err := post[backups.NodeView](c.Context(), a.client(), "/backups", nil)
+			n, err := api.CreateBackup.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
 				return err
 			}
@@ -165,11 +164,8 @@ func (a *app) sayLeftOut(list []backup.LeftOut) {
 
 func (a *app) backupTo(ctx context.Context, file string) error {
 	return writeWhole(file, func(w io.Writer) error {
-		return a.client().Send(ctx, http.MethodPost, "/backups/file", "application/json", nil, func(r io.Reader) error {
-			_, err := io.Copy(w, r)
-			return err
-		})
-	}, func(r io.Reader) error { // it may have been cut off on the way
+		return copyFile(ctx, a.client(), api.DownloadBackup, api.None{}, w)
+	}, func(r io.Reader) error { // a proxy can hide that it was cut off
 		written, ok := r.(*os.File)
 		if !ok {
 			return errors.New("the backup cannot be read again")
@@ -275,7 +271,7 @@ func verifyBackup(path, owner string) (v backupVerdict, err error) {
 }
 
 func (a *app) backupPlan() *cobra.Command {
-	var every, from int
+	var q api.SetBackupPlanRequest
 	c := &cobra.Command{
 		Use:   "plan",
 		Short: "Change when nodes create backups",
@@ -283,16 +279,10 @@ func (a *app) backupPlan() *cobra.Command {
 node adds some minutes of its own, so that not all write at the same time.`,
 		Example: "  keyferry backup plan --every 12 --at 1",
 		Args:    cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			var v backups.View
-			if err := a.client().Do(c.Context(), http.MethodPut, "/backups/plan", map[string]int{"every": every, "at": from}, &v); err != nil {
-				return err
-			}
-			return a.print(v, func(row func(...any)) { backupsTable(v, row) })
-		},
+		RunE:    call(a, api.SetBackupPlan, fromArgs(func([]string) api.SetBackupPlanRequest { return q }), backupsTable),
 	}
-	c.Flags().IntVar(&every, "every", 24, "`hours` between two backups, up to 168")
-	c.Flags().IntVar(&from, "at", 0, "`hour` of the day, UTC, from 0 to 23")
+	c.Flags().IntVar(&q.Every, "every", 24, "`hours` between two backups, up to 168")
+	c.Flags().IntVar(&q.At, "at", 0, "`hour` of the day, UTC, from 0 to 23")
 	return a.dataFlag(c)
 }
 

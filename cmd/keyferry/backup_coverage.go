@@ -2,10 +2,10 @@ package main
 
 import (
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) backupCoverage() *cobra.Command {
-	var slot string
+	var q api.ListBackupCoverageRequest
 	c := &cobra.Command{
 		Use:   "coverage",
 		Short: "Show for each key the newest stored backup that restores it",
@@ -21,14 +21,14 @@ func (a *app) backupCoverage() *cobra.Command {
 if its node has read it from the destination, still finds it there, and the current recovery code and
 smart cards open it. Downloads do not count.`,
 		Args: cobra.NoArgs,
-		RunE: list(a, func([]string) string { return "/backups/coverage?slot=" + url.QueryEscape(slot) }, func(keys []backedup.Key, row func(...any)) {
+		RunE: call(a, api.ListBackupCoverage, fromArgs(func([]string) api.ListBackupCoverageRequest { return q }), func(keys []backedup.Key, row func(...any)) {
 			row("SLOT", "KEY", "FINGERPRINT", "STATE", "NEWEST BACKUP")
 			for _, k := range keys {
 				row(k.Slot, orDash(k.Label), fmt.Sprintf("%.16s", k.Fingerprint), strings.ToLower(words.BackedUpMark(k.Status).Word), orDash(strings.TrimSpace(storedWords(k.Backup)+" "+words.BackupAdvice(k.Cause))))
 			}
 		}),
 	}
-	c.Flags().StringVar(&slot, "slot", "", "only keys of the slot with this `label`")
+	c.Flags().StringVar(&q.Slot, "slot", "", "only keys of the slot with this `label`")
 	return a.dataFlag(c)
 }
 

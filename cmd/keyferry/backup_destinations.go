@@ -20,7 +20,7 @@ func (a *app) backupList() *cobra.Command {
 the others are still shown, followed by the reason, and the exit status is 1.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			files, err := get[[]backups.Stored](c.Context(), a.client(), "/backups/files")
+			files, err := api.ListBackupFiles.Call(c.Context(), a.client(), api.Page{})
 			if err := a.show(files, err, func(row func(...any)) { storedTable(files, row) }); err != nil {
 				return err
 			}
@@ -47,11 +47,11 @@ func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, de
 	if len(args) == 1 {
 		return backupAt(args[0], destination)
 	}
-	files, err := get[[]backups.Stored](ctx, cl, "/backups/files")
+	files, err := api.ListBackupFiles.Call(ctx, cl, api.Page{})
 	if err != nil {
 		return backupSource{}, err
 	}
-	v, err := get[backups.View](ctx, cl, "/backups")
+	v, err := api.GetBackupStatus.Call(ctx, cl, api.None{})
 	if err != nil {
 		return backupSource{}, err
 	}
@@ -83,7 +83,7 @@ func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, de
 func (a *app) withReadable(s backupSource, use func(backupSource) error) error {
 	err := use(s)
 	for _, other := range s.copies {
-		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != "destination" {
+		if api.CodeOf(err) != api.Destination {
 			break
 		}
 		fmt.Fprintf(a.err, "Warning: %s\nUsing %s instead.\n", printable(err.Error()), printable(other))
@@ -104,13 +104,11 @@ The exit status is 0 only if every step passes. More in docs/guides/backup-desti
 		Example: "  keyferry backup test\n  keyferry backup test nas",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			var q struct {
-				Target string `json:"target"`
-			}
+			var q api.TestDestinationsRequest
 			if len(args) == 1 {
 				q.Target = args[0]
 			}
-			trials, err := post[[]backups.Trial](c.Context(), a.client(), "/backups/test", q)
+			trials, err := api.TestDestinations.Call(c.Context(), a.client(), q)
 			if err := a.show(trials, err, func(row func(...any)) { trialsTable(trials, row) }); err != nil {
 				return err
 			}

@@ -5,11 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"mime/multipart"
-	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
@@ -43,38 +39,13 @@ func (s backupSource) close() {
 	}
 }
 
-// sendBackup sends a backup and its recovery code to the daemon, and reads the answer.
-func sendBackup(ctx context.Context, c *api.Client, path string, s backupSource, code []byte, slots []string, answer any) error {
-	out, in := io.Pipe()
-	form := multipart.NewWriter(in)
-	go func() {
-		in.CloseWithError(s.write(form, code, slots))
-	}()
-	defer out.Close() // ends the writer if the daemon does not read to the end
-	return c.Send(ctx, http.MethodPost, path, form.FormDataContentType(), out, func(r io.Reader) error { return decode(r, answer) })
-}
-
-func (s backupSource) write(form *multipart.Writer, code []byte, slots []string) error {
-	part, err := form.CreateFormField("code")
-	if err == nil {
-		_, err = part.Write(code)
+// form returns the request that sends the backup with its recovery code.
+func (s backupSource) form(code []byte, slots []string) api.BackupForm {
+	f := api.BackupForm{Code: code, Slots: slots, Stored: s.stored}
+	if s.file != nil { // a nil *os.File is not a nil io.Reader
+		f.File = s.file
 	}
-	for _, slot := range slots {
-		err = errors.Join(err, form.WriteField("slot", slot))
-	}
-	if err != nil {
-		return err
-	}
-	if s.file == nil {
-		return errors.Join(form.WriteField("stored", s.stored), form.Close())
-	}
-	if part, err = form.CreateFormFile("file", filepath.Base(s.file.Name())); err != nil {
-		return err
-	}
-	if _, err := io.Copy(part, s.file); err != nil {
-		return err
-	}
-	return form.Close()
+	return f
 }
 
 func (a *app) backupDrill() *cobra.Command {
@@ -107,17 +78,15 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 				return err
 			}
 			defer clear(code[0])
-			var begun struct {
-				acts.Job
-				Waits *openedBackup `json:"waits"` // for smart cards
-			}
-			if err := a.withReadable(source, func(s backupSource) error {
-				return sendBackup(c.Context(), cl, "/backups/drills", s, code[0], slots, &begun)
+			var begun api.StartDrillResponse
+			if err := a.withReadable(source, func(s backupSource) (err error) {
+				begun, err = api.StartDrill.Call(c.Context(), cl, s.form(code[0], slots))
+				return err
 			}); err != nil {
 				return err
 			}
 			if w := begun.Waits; w != nil {
-				open, err := a.collectCards(c.Context(), cl, "/backups/drills/cards/"+segment(w.ID), *w, cards, here)
+				open, err := a.collectCards(c.Context(), cl, api.AnswerDrillCard, *w, cards, here)
 				if err != nil {
 					return err
 				}
@@ -139,13 +108,13 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 // drilled waits for the end of a drill and shows its result. The job fails where a key cannot be restored: then there is one, too.
 func (a *app) drilled(ctx context.Context, cl *api.Client, job acts.Job, file string) error {
 	job, failed := a.wait(ctx, cl, job)
-	path := "/backups/drills/" + segment(strings.TrimPrefix(job.Object, "drill/"))
-	d, err := get[syncpkg.Drill](ctx, cl, path)
+	drill := api.DrillRef{ID: strings.TrimPrefix(job.Object, "drill/")}
+	d, err := api.GetDrill.Call(ctx, cl, drill)
 	if err != nil { // there is none where the HSM failed
 		return cmp.Or(failed, err)
 	}
 	if file != "" {
-		if err := download(ctx, cl, path+"/jws", file); err != nil {
+		if err := saveFile(ctx, cl, api.DownloadDrill, drill, file); err != nil {
 			return errors.Join(failed, err)
 		}
 	}

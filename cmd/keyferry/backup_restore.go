@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -74,8 +73,8 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFrom
 	}
 	defer clear(code[0])
 	cl := a.client()
-	var open restore.Opened
-	if err := sendBackup(ctx, cl, "/backups/keys", from, code[0], q.slots, &open); err != nil {
+	open, err := api.OpenBackup.Call(ctx, cl, from.form(code[0], q.slots))
+	if err != nil {
 		return err
 	}
 	if q.dryRun {
@@ -85,7 +84,7 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFrom
 		})
 	}
 	if open.Cards != nil {
-		if open, err = a.collectCards(ctx, cl, "/backups/keys/"+open.ID+"/card", open, q.cards, q.reader); err != nil {
+		if open, err = a.collectCards(ctx, cl, api.AnswerBackupCard, open, q.cards, q.reader); err != nil {
 			return err
 		}
 	}
@@ -94,7 +93,10 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFrom
 
 // restoreKeys has the daemon restore keys, and follows each import to its end.
 func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opened, q keysFromBackup) error {
-	jobs, err := post[[]acts.Job](ctx, c, "/backups/keys/"+open.ID, restore.Choice{Keys: q.keys, Deleted: q.deleted, Destroyed: q.destroyed, Foreign: q.other})
+	jobs, err := api.RestoreBackupKeys.Call(ctx, c, api.RestoreBackupKeysRequest{
+		OpenedBackupRef: api.OpenedBackupRef{ID: open.ID},
+		Keys:            q.keys, Deleted: q.deleted, Destroyed: q.destroyed, OtherCluster: q.other,
+	})
 	if refused, ok := errors.AsType[*api.Error](err); ok && len(refused.Confirm) > 0 {
 		flags := strings.Join(refused.Confirm, " --")
 		return fmt.Errorf("%w. Nothing was restored. To confirm, add --%s", err, strings.ReplaceAll(flags, "_", "-"))
@@ -132,8 +134,8 @@ func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opene
 
 // begunImports finds the imports that have started although other slots were held up.
 func begunImports(ctx context.Context, c *api.Client, open restore.Opened) (jobs []acts.Job) {
-	var now restore.Opened
-	if c.Do(ctx, http.MethodGet, "/backups/keys/"+open.ID, nil, &now) != nil {
+	now, err := api.GetOpenedBackup.Call(ctx, c, api.OpenedBackupRef{ID: open.ID})
+	if err != nil {
 		return nil // the caller has an error to report already
 	}
 	for _, s := range now.Slots {

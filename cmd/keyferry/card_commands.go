@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/restore"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 )
@@ -327,8 +328,8 @@ func (q cardFlags) choose(cards []reader.Card, asked card.Asked, read map[string
 var errNoCard = errors.New("insert one of the cards that protect it")
 
 // collectCards has cards answer until the keys of a backup are open: cards in readers of this machine, or texts that somebody
-// brings. Answers go to path.
-func (a *app) collectCards(ctx context.Context, c *api.Client, path string, open openedBackup, q cardFlags, here bool) (openedBackup, error) {
+// brings. Each answer is sent with op.
+func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.AnswerCardRequest, restore.Opened], open restore.Opened, q cardFlags, here bool) (restore.Opened, error) {
 	asked, err := card.ParseRequest([]byte(open.Cards.Text))
 	if err != nil {
 		return open, err
@@ -344,7 +345,7 @@ func (a *app) collectCards(ctx context.Context, c *api.Client, path string, open
 		if err != nil {
 			return open, fmt.Errorf("%w. Nothing was restored: %s still needed, of: %s", err, count(open.Cards.Missing, "card"), open.Cards.Left())
 		}
-		next, err := post[openedBackup](ctx, c, path, map[string]string{"answer": answer})
+		next, err := op.Call(ctx, c, api.AnswerCardRequest{ID: open.ID, CardAnswer: api.CardAnswer{Answer: answer}})
 		if err != nil {
 			if _, refused := errors.AsType[*api.Error](err); refused && a.terminal() {
 				fmt.Fprintf(a.err, "%v\n", err)
@@ -357,7 +358,7 @@ func (a *app) collectCards(ctx context.Context, c *api.Client, path string, open
 	return open, nil
 }
 
-func (a *app) nextAnswer(q cardFlags, asked card.Asked, open openedBackup, here bool) (string, error) {
+func (a *app) nextAnswer(q cardFlags, asked card.Asked, open restore.Opened, here bool) (string, error) {
 	if !here {
 		text, err := a.pasted("the answer of a card", nil)
 		return string(text), err

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/whocan"
-	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/spf13/cobra"
@@ -24,17 +22,17 @@ func (a *app) escrowCommand() *cobra.Command {
 tokens have lost it, if several people approve.`,
 		Example: "  keyferry escrow\n  keyferry keys create RootCA --label root-2026 --escrow",
 		Args:    cobra.NoArgs,
-		RunE:    list(a, at("/escrow"), escrowTable),
+		RunE:    call(a, api.GetEscrow, nil, escrowTable),
 	}
 	a.dataFlag(c)
-	named := func(_ *cobra.Command, args []string) (any, error) { return map[string]string{"key": args[0]}, nil }
+	named := fromArgs(func(args []string) api.EscrowKeyRef { return api.EscrowKeyRef{Key: args[0]} })
 	c.AddCommand(a.escrowCreate(), a.escrowRecover(),
 		&cobra.Command{
 			Use:   "activate MASTERKEY",
 			Short: "Use another master escrow key of a slot for new keys",
 			Long:  "Wrap new keys for this master escrow key. Keys that are in escrow already keep theirs.",
 			Args:  cobra.ExactArgs(1),
-			RunE:  a.tell(http.MethodPost, "/escrow/master-keys/activate", named),
+			RunE:  call(a, api.ActivateMasterKey, named, nil),
 		},
 		&cobra.Command{
 			Use:   "slot SLOT",
@@ -42,7 +40,7 @@ tokens have lost it, if several people approve.`,
 			Long: `Choose the slot whose active master escrow key is used for new keys. The slot must allow key escrow, and
 its tokens need the highest security level that other slots have.`,
 			Args: cobra.ExactArgs(1),
-			RunE: a.tell(http.MethodPut, "/escrow/slot", func(_ *cobra.Command, args []string) (any, error) { return map[string]string{"slot": args[0]}, nil }),
+			RunE: call(a, api.SetEscrowSlot, fromArgs(func(args []string) api.SetEscrowSlotRequest { return api.SetEscrowSlotRequest{Slot: args[0]} }), nil),
 		},
 		&cobra.Command{
 			Use:   "add SLOT KEY",
@@ -52,7 +50,7 @@ that the key has now, and for the master escrow key that is active now. Where a 
 being destroyed, only a copy that has failed its check can be replaced.`,
 			Args: cobra.ExactArgs(2),
 			RunE: func(c *cobra.Command, args []string) error {
-				err := a.tell(http.MethodPost, "/slots/%s/key/%s/escrow", nil)(c, args)
+				_, err := api.EscrowKey.Call(c.Context(), a.client(), keyRef(args))
 				if err == nil {
 					a.warnOfEscrow(c.Context(), args[0], args[1])
 				}
@@ -64,14 +62,14 @@ being destroyed, only a copy that has failed its check can be replaced.`,
 			Short: "Remove a key from escrow",
 			Long:  "Delete what the cluster keeps of a key. The key stays on its tokens, but can no longer be recovered from escrow.",
 			Args:  cobra.ExactArgs(1),
-			RunE:  a.tell(http.MethodPost, "/escrow/keys/remove", named),
+			RunE:  call(a, api.RemoveEscrowedKey, named, nil),
 		},
 		&cobra.Command{
 			Use:   "remove-master-key MASTERKEY",
 			Short: "Remove a master escrow key that no key needs",
 			Long:  "Take a key off the list of master escrow keys. It stays on its tokens until you destroy it.",
 			Args:  cobra.ExactArgs(1),
-			RunE:  a.tell(http.MethodPost, "/escrow/master-keys/remove", named),
+			RunE:  call(a, api.RemoveMasterKey, named, nil),
 		})
 	return c
 }
@@ -107,7 +105,7 @@ func (a *app) warnOfEscrow(ctx context.Context, slot, key string) {
 }
 
 func (a *app) escrowCreate() *cobra.Command {
-	var n escrow.NewMaster
+	var n api.CreateMasterKeyRequest
 	c := &cobra.Command{
 		Use:   "create SLOT --label NAME",
 		Short: "Create a master escrow key",
@@ -115,11 +113,10 @@ func (a *app) escrowCreate() *cobra.Command {
 and backed up like any key of its slot. The first one of a slot is active.`,
 		Example: "  keyferry escrow create vault --label escrow-2026",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: call(a, api.CreateMasterKey, fromArgs(func(args []string) api.CreateMasterKeyRequest {
 			n.Slot = args[0]
-			v, err := post[escrow.View](c.Context(), a.client(), "/escrow/master-keys", n)
-			return a.show(v, err, func(row func(...any)) { escrowTable(v, row) })
-		},
+			return n
+		}), escrowTable),
 	}
 	c.Flags().StringVar(&n.Label, "label", "", "`name` of the key (CKA_LABEL)")
 	c.MarkFlagRequired("label")
@@ -143,7 +140,7 @@ says how many. Run the command once to ask for the approval, and again when it i
 			if err != nil {
 				return err
 			}
-			job, err := post[acts.Job](c.Context(), cl, "/escrow/keys/recover", r)
+			job, err := api.RecoverEscrowedKey.Call(c.Context(), cl, r)
 			if err != nil {
 				return err
 			}
@@ -152,7 +149,7 @@ says how many. Run the command once to ask for the approval, and again when it i
 				return err
 			}
 			a.note(whocan.TakesOver(before[job.Object], after[job.Object]))
-			if _, err := a.wait(c.Context(), cl, job); err != nil {
+			if _, err := a.wait(c.Context(), cl, job.Job); err != nil {
 				return err
 			}
 			_, err = fmt.Fprintf(a.out, "The key %s has been recovered.\n", printable(r.Key))

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -21,7 +23,10 @@ func copyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File],
 		return err
 	}
 	defer f.Close()
-	_, err = io.Copy(w, f)
+	n, err := io.Copy(w, f)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("the download was cut off after %d bytes: try again", n)
+	}
 	return err
 }
 
@@ -32,7 +37,9 @@ func writeWhole(file string, write func(io.Writer) error, check func(io.Reader) 
 		return err
 	}
 	defer os.Remove(tmp.Name())
-	err = write(tmp)
+	if err = write(tmp); err == nil {
+		err = tmp.Sync() // or a crash could leave a part of the file under its name
+	}
 	if err == nil && check != nil {
 		if _, err = tmp.Seek(0, io.SeekStart); err == nil {
 			err = check(tmp)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -92,16 +91,6 @@ func (a *app) syncExport() *cobra.Command {
 	return c
 }
 
-// download writes a package to a file, whole or not at all.
-func download(ctx context.Context, c *api.Client, path, file string) error {
-	return writeWhole(file, func(w io.Writer) error {
-		return c.Send(ctx, http.MethodGet, path, "", nil, func(r io.Reader) error {
-			_, err := io.Copy(w, r)
-			return err
-		})
-	}, nil)
-}
-
 func (a *app) syncInspect() *cobra.Command {
 	var offline bool
 	c := &cobra.Command{
@@ -170,11 +159,6 @@ func inspectionTable(i keysync.Inspection, offline bool, row func(...any)) {
 	default:
 		row("Signature", "not accepted: "+i.Problem)
 	}
-}
-
-// upload streams a file to the daemon.
-func upload(ctx context.Context, c *api.Client, path string, f io.Reader, out any) error {
-	return c.Send(ctx, http.MethodPost, path, "application/octet-stream", f, func(r io.Reader) error { return decode(r, out) })
 }
 
 func (a *app) syncImport() *cobra.Command {

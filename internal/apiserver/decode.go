@@ -20,8 +20,10 @@ import (
 // decodeBody sets the fields of q that are sent in the body. The handler of a form reads it itself, part by part.
 func decodeBody[Q, A any](c *call, op api.Op[Q, A], body []byte, q *Q) error {
 	switch op.Consumes {
-	case "", api.Multipart:
+	case "":
 		return nil
+	case api.Multipart:
+		return checkMediaType(c, api.Multipart)
 	case api.JSON:
 		if op.Lenient && json.Valid(body) {
 			return nil

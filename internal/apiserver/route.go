@@ -79,7 +79,9 @@ func respond(c *call, response any) error {
 		return c.http.NoContent(http.StatusNoContent)
 	case interface{ StartedJobID() string }:
 		status = http.StatusAccepted
-		setLocation(c.http, "/jobs/"+r.StartedJobID())
+		if id := r.StartedJobID(); id != "" { // a drill can wait for smart cards first
+			setLocation(c.http, "/jobs/"+id)
+		}
 	case interface{ PendingApproval() string }:
 		if id := r.PendingApproval(); id != "" {
 			status = http.StatusAccepted

@@ -73,6 +73,7 @@ func allRoutes() []route {
 
 		// Keys and backups.
 		keyRoutes(), coverageRoutes(), certificateRoutes(), waitingRoutes(), packageRoutes(),
+		backupRoutes(), cardRoutes(), drillRoutes(), restoreRoutes(), escrowRoutes(),
 	)
 }
 

@@ -1,0 +1,111 @@
+package api
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/backups"
+)
+
+// GetBackupStatus returns the schedule, the last backups of all nodes, the smart cards and the
+// drills, and sums up which keys the stored backups restore.
+var GetBackupStatus = declare[backups.View](Spec{
+	Name: "GetBackupStatus", Summary: "Get the state of the cluster's backups",
+	Method: get, Path: "/backups", May: cluster.MayView, Reach: Network,
+}, None{})
+
+// CreateBackup creates a backup of this node, and responds once it is stored in the node's
+// destinations and has been read back. The cluster needs a recovery code first. If a destination
+// fails, the error names it.
+var CreateBackup = declare[backups.NodeView](Spec{
+	Name: "CreateBackup", Summary: "Create and store a backup",
+	Method: post, Path: "/backups", May: cluster.MayMakeBackups, Reach: Network, Lenient: true,
+}, None{})
+
+// DownloadBackup creates a backup of this node and sends it. Only the recovery code opens it. A
+// download does not count as a stored backup. Discard a file that is shorter than Content-Length.
+var DownloadBackup = declare[File](Spec{
+	Name: "DownloadBackup", Summary: "Create and download a backup",
+	Method: post, Path: "/backups/file", May: cluster.MayMakeBackups, Reach: Network, Lenient: true,
+	Produces: "application/x-tar",
+}, None{})
+
+// ListBackupFiles returns the backups in the destinations of this node, including those of other
+// nodes. A destination that cannot be listed is an item with an error and an empty file name.
+var ListBackupFiles = declare[[]backups.Stored](Spec{
+	Name: "ListBackupFiles", Summary: "List stored backups",
+	Method: get, Path: "/backups/files", May: cluster.MayMakeBackups, Reach: Network,
+}, Page{})
+
+// ListBackupCoverage returns for each key the newest stored backup that restores it, or the
+// reason why there is none.
+var ListBackupCoverage = declare[[]backedup.Key](Spec{
+	Name: "ListBackupCoverage", Summary: "List keys with their backups",
+	Method: get, Path: "/backups/coverage", May: cluster.MayView, Reach: Network,
+}, ListBackupCoverageRequest{Slot: "payments"})
+
+// ListBackupCoverageRequest is the request of ListBackupCoverage.
+type ListBackupCoverageRequest struct {
+	Slot string `query:"slot" json:"-"` // The label of a slot. The default is all slots.
+	Page
+}
+
+// SetBackupPlan sets when nodes create backups. Each node adds a few minutes, so that they do not
+// all write at the same time.
+var SetBackupPlan = declare[backups.View](Spec{
+	Name: "SetBackupPlan", Summary: "Set the schedule of backups",
+	Method: put, Path: "/backups/plan", May: cluster.MayManageBackups, Reach: Network,
+}, SetBackupPlanRequest{Every: 12, At: 1})
+
+// SetBackupPlanRequest is the request of SetBackupPlan.
+type SetBackupPlanRequest struct {
+	Every int `json:"every"`       // The hours between two backups, from 1 to 168.
+	At    int `json:"at,omitzero"` // The hour of the day in UTC from which they are counted, from 0 to 23.
+}
+
+// TestDestinations writes a small file to destinations of this node, reads it back and deletes it.
+// A destination that fails is not an error: check "good" in each result.
+var TestDestinations = declare[[]backups.Trial](Spec{
+	Name: "TestDestinations", Summary: "Test backup destinations",
+	Method: post, Path: "/backups/test", May: cluster.MayMakeBackups, Reach: Network,
+}, TestDestinationsRequest{Target: "nas"})
+
+// TestDestinationsRequest is the request of TestDestinations.
+type TestDestinationsRequest struct {
+	Target string `json:"target,omitzero"` // The name of a destination. The default is all.
+}
+
+// CreateRecoveryCode returns a new recovery code, once. It takes effect only if the same caller
+// sends it to ConfirmRecoveryCode on this node within 30 minutes.
+var CreateRecoveryCode = declare[RecoveryCode](Spec{
+	Name: "CreateRecoveryCode", Summary: "Create a recovery code",
+	Method: post, Path: "/backups/code", May: cluster.MayManageBackups,
+}, CreateRecoveryCodeRequest{})
+
+// CreateRecoveryCodeRequest is the request of CreateRecoveryCode.
+type CreateRecoveryCodeRequest struct {
+	// Must be true if the cluster already has a recovery code. Older backups still need the old one.
+	Replace bool `json:"replace,omitzero"`
+}
+
+// A RecoveryCode opens the backups of a cluster.
+type RecoveryCode struct {
+	Code string `json:"code"` // The recovery code, as it is written on paper.
+}
+
+// ConfirmRecoveryCode makes the code from CreateRecoveryCode the recovery code of the cluster. It
+// also accepts the current code, which must be entered again after the owner was replaced.
+var ConfirmRecoveryCode = declare[backups.View](Spec{
+	Name: "ConfirmRecoveryCode", Summary: "Confirm the recovery code",
+	Method: put, Path: "/backups/code", May: cluster.MayManageBackups,
+}, ConfirmRecoveryCodeRequest{RecoveryCode: exampleRecoveryCode})
+
+// ConfirmRecoveryCodeRequest is the request of ConfirmRecoveryCode.
+type ConfirmRecoveryCodeRequest struct {
+	RecoveryCode
+	Again bool `json:"again,omitzero"` // Accept only the current code, and discard an unconfirmed new one.
+}
+
+var (
+	exampleRecoveryCode = RecoveryCode{Code: "example-code"}
+	exampleBackupForm   = BackupForm{Code: []byte("example-code"), Stored: "nas/keyferry-pki-node1-20261218T020000Z.tar"}
+)

@@ -1,0 +1,73 @@
+package api
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/backups"
+)
+
+// These operations stay on the socket, because cards are credentials and no API token may change those.
+
+// CreateCardRequest begins to register a smart card. The holder gives the text in "request" to
+// "keyferry card answer", and the same caller sends the answer to AddCard on this node within an hour.
+var CreateCardRequest = declare[backups.CardRequest](Spec{
+	Name: "CreateCardRequest", Summary: "Begin to register a smart card",
+	Method: post, Path: "/backups/cards/request", May: cluster.MayManageBackups,
+}, CardHolder{Holder: "Anna Berg"})
+
+// A CardHolder is the person who has a smart card.
+type CardHolder struct {
+	Holder string `json:"holder"` // The name of the person, who needs no account.
+}
+
+// AddCard registers the smart card that has answered CreateCardRequest. The card opens nothing
+// until it is chosen with UseCards.
+var AddCard = declare[backups.View](Spec{
+	Name: "AddCard", Summary: "Register a smart card",
+	Method: post, Path: "/backups/cards", May: cluster.MayManageBackups,
+}, exampleCardAnswer)
+
+// A CardAnswer is a smart card's answer to a request.
+type CardAnswer struct {
+	Answer string `json:"answer"` // The text that "keyferry card answer" has printed.
+}
+
+// UseCards chooses the smart cards that, together with the recovery code, open the keys in new
+// backups. The cards need not be present. This cannot be undone: the recovery code alone never
+// opens those keys again.
+var UseCards = declare[backups.View](Spec{
+	Name: "UseCards", Summary: "Choose the smart cards that protect backups",
+	Method: put, Path: "/backups/cards", May: cluster.MayManageBackups,
+}, UseCardsRequest{Need: 2, Cards: []string{"Anna Berg", "Bob", "Carla"}})
+
+// UseCardsRequest is the request of UseCards.
+type UseCardsRequest struct {
+	// How many holders are needed. It cannot be lower than before. Several cards of one person count as one.
+	Need  int      `json:"need"`
+	Cards []string `json:"cards"` // The check value or the holder of each card.
+}
+
+// SetCardHolder records that another person now has a smart card.
+var SetCardHolder = declare[backups.View](Spec{
+	Name: "SetCardHolder", Summary: "Change the holder of a smart card",
+	Method: post, Path: "/backups/cards/holder", May: cluster.MayManageBackups,
+}, SetCardHolderRequest{Card: "Bob", Holder: "Carla"})
+
+// SetCardHolderRequest is the request of SetCardHolder.
+type SetCardHolderRequest struct {
+	Card   string `json:"card"`   // The check value or the current holder of the card.
+	Holder string `json:"holder"` // The name of the new holder.
+}
+
+// RemoveCard removes a smart card that does not open the keys in new backups.
+var RemoveCard = declare[backups.View](Spec{
+	Name: "RemoveCard", Summary: "Remove a smart card",
+	Method: post, Path: "/backups/cards/remove", May: cluster.MayManageBackups,
+}, RemoveCardRequest{Card: "Bob"})
+
+// RemoveCardRequest is the request of RemoveCard.
+type RemoveCardRequest struct {
+	Card   string `json:"card"`            // The check value or the holder of the card.
+	Holder string `json:"holder,omitzero"` // Accepted for compatibility, and ignored.
+}
+
+var exampleCardAnswer = CardAnswer{Answer: "example-answer"}

@@ -1,0 +1,120 @@
+package api
+
+import (
+	"io"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/restore"
+)
+
+// OpenBackup opens a backup with the recovery code and compares its keys with the tokens of this
+// node. No token changes until RestoreBackupKeys. The backup stays open on this node for an hour, for
+// this caller only, and replaces the one that the caller has opened before. A slot that is closed,
+// or for which the caller lacks the permission, has a "problem".
+//
+// With "stored" set to "uploaded", it opens the backup from which this node has restored the cluster.
+var OpenBackup = declare[restore.Opened](Spec{
+	Name: "OpenBackup", Summary: "Open a backup to restore keys",
+	Method: post, Path: "/backups/keys", May: cluster.MaySynchronize, Reach: Network, MaxBody: MaxBackup,
+}, exampleBackupForm)
+
+// GetOpenedBackup returns a backup that the caller has opened, with the job or the request for
+// approval of each key that was chosen.
+var GetOpenedBackup = declare[restore.Opened](Spec{
+	Name: "GetOpenedBackup", Summary: "Get an opened backup",
+	Method: get, Path: "/backups/keys/:id", May: cluster.MaySynchronize, Reach: Network,
+}, exampleOpenedBackup)
+
+// OpenedBackupRef names a backup that the caller has opened.
+type OpenedBackupRef struct {
+	ID string `path:"id" json:"-"` // The ID from OpenBackup.
+}
+
+// AnswerBackupCard gives the answer of a smart card to an opened backup whose keys are protected by
+// cards. Repeat it with other cards until "missing" in "cards" is 0.
+var AnswerBackupCard = declare[restore.Opened](Spec{
+	Name: "AnswerBackupCard", Summary: "Give a smart card's answer to an opened backup",
+	Method: post, Path: "/backups/keys/:id/card", May: cluster.MaySynchronize, Reach: Network,
+}, AnswerCardRequest{ID: exampleOpenedBackup.ID, CardAnswer: exampleCardAnswer})
+
+// AnswerCardRequest is the request of AnswerBackupCard and AnswerDrillCard.
+type AnswerCardRequest struct {
+	ID string `path:"id" json:"-"` // The ID of the opened backup or of the waiting drill.
+	CardAnswer
+}
+
+// RestoreBackupKeys starts to import keys from an opened backup into the tokens of this node, and
+// returns the jobs. Nothing is overwritten. If no keys are named, slots with a problem are skipped.
+//
+// If a slot waits for approval or fails, the response is an error, although the imports into other
+// slots have started. GetOpenedBackup then has their jobs, and the same request continues later.
+var RestoreBackupKeys = declare[[]acts.Job](Spec{
+	Name: "RestoreBackupKeys", Summary: "Restore keys from an opened backup",
+	Method: post, Path: "/backups/keys/:id", May: cluster.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+}, RestoreBackupKeysRequest{OpenedBackupRef: exampleOpenedBackup, Keys: []string{"root-ca"}})
+
+// RestoreBackupKeysRequest is the request of RestoreBackupKeys.
+type RestoreBackupKeysRequest struct {
+	OpenedBackupRef
+	// The fingerprints, labels or IDs of keys. The default is all that the tokens lack, except those
+	// that were deleted or destroyed.
+	Keys         []string `json:"keys,omitzero"`
+	Deleted      bool     `json:"deleted,omitzero"`       // If no keys are named, include those that were deleted on this node.
+	Destroyed    bool     `json:"destroyed,omitzero"`     // Must be true to restore keys that were destroyed on every node.
+	OtherCluster bool     `json:"other_cluster,omitzero"` // Must be true if the backup is of another cluster.
+	IgnoredID    string   `json:"id,omitzero"`            // Accepted for compatibility, and ignored.
+}
+
+// UploadBackup is the first step to restore a lost cluster on a node that belongs to none. The node
+// verifies the backup as far as it can without the recovery code, and keeps it until the next upload.
+var UploadBackup = declare[restore.ClusterView](Spec{
+	Name: "UploadBackup", Summary: "Upload the backup of a lost cluster",
+	Method: post, Path: "/restore/file", May: cluster.MayCreateCluster, Always: true, MaxBody: MaxBackup,
+}, UploadBackupRequest{})
+
+// UploadBackupRequest is the request of UploadBackup.
+type UploadBackupRequest struct {
+	File io.Reader `body:"application/octet-stream" json:"-"` // The backup.
+}
+
+// PreviewRestore opens the uploaded backup, and returns what it restores and who has to take part.
+// It changes nothing. If the cluster cannot be restored on this node, "obstacle" says why.
+var PreviewRestore = declare[restore.ClusterView](Spec{
+	Name: "PreviewRestore", Summary: "Preview the restore of a cluster",
+	Method: post, Path: "/restore/preview", May: cluster.MayCreateCluster, Always: true,
+}, exampleRecoveryCode)
+
+// RestoreCluster restores the cluster from the uploaded backup, with this node as its only member.
+// The accounts of people who do not take part are disabled, signing clients are suspended, and API
+// tokens end. Keys are restored afterwards, with OpenBackup.
+var RestoreCluster = declare[ClusterName](Spec{
+	Name: "RestoreCluster", Summary: "Restore a lost cluster",
+	Method: post, Path: "/restore", May: cluster.MayCreateCluster, Always: true,
+}, RestoreClusterRequest{RecoveryCode: exampleRecoveryCode, People: []restore.Credentials{{Name: "anna", Password: "example-password"}}})
+
+// RestoreClusterRequest is the request of RestoreCluster.
+type RestoreClusterRequest struct {
+	RecoveryCode
+	// The accounts that take part, with their passwords at the time of the backup. At least one must
+	// be a security officer, and policies can require more.
+	People []restore.Credentials `json:"people"`
+}
+
+// GetChecklist returns what is left to do after the last restore of the cluster. The error is
+// not_found if the cluster was never restored.
+var GetChecklist = declare[checklist.List](Spec{
+	Name: "GetChecklist", Summary: "Get the checklist of a restore",
+	Method: get, Path: "/backups/checklist", May: cluster.MayView, Reach: Network,
+}, None{})
+
+// DismissChecklistItem ends an open item without doing it, and records the reason in the audit log.
+// The items are modules, slots, keys, accounts, clients, nodes, owner and backup. For the item keys,
+// name the keys or their slot; it stays open while other keys are missing.
+var DismissChecklistItem = declare[checklist.List](Spec{
+	Name: "DismissChecklistItem", Summary: "Dismiss an item of the checklist",
+	Method: post, Path: "/backups/checklist/dismiss", May: cluster.MayManageBackups, Reach: Network, MaxBody: MaxKeyList,
+}, checklist.Dismissal{Item: cluster.ItemNodes, Reason: "Two nodes are enough."})
+
+var exampleOpenedBackup = OpenedBackupRef{ID: "p3v6n2c7r5t4w2ybk7m2q4xw6b"}

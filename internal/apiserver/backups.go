@@ -1,0 +1,105 @@
+package apiserver
+
+import (
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
+)
+
+func backupRoutes() []route {
+	return []route{
+		handle(api.GetBackupStatus, getBackupStatus),
+		handle(api.CreateBackup, createBackup),
+		handleFile(api.DownloadBackup, downloadBackup),
+		handle(api.ListBackupFiles, listBackupFiles),
+		handle(api.ListBackupCoverage, listBackupCoverage),
+		handle(api.SetBackupPlan, setBackupPlan),
+		handle(api.TestDestinations, testDestinations),
+		handle(api.CreateRecoveryCode, createRecoveryCode),
+		handle(api.ConfirmRecoveryCode, confirmRecoveryCode),
+	}
+}
+
+// backupStatus returns the state of the backups after a change, or the error of that change.
+func (c *call) backupStatus(err error) (backups.View, error) {
+	if err != nil {
+		return backups.View{}, err
+	}
+	return backups.Overview(c.m.State(), time.Now()), nil
+}
+
+func getBackupStatus(c *call, _ api.None) (backups.View, error) { return c.backupStatus(nil) }
+
+func createBackup(c *call, _ api.None) (backups.NodeView, error) {
+	c.extendDeadline(httpserve.TransferTimeout)
+	m, err := c.m.Backups.Run(c.ctx, c.actor)
+	return backups.NodeView{Node: c.m.Name(), Runs: c.m.Backups.Runs(), Good: m.Created, LeftOut: m.LeftOut}, err
+}
+
+func downloadBackup(c *call, _ api.None) error {
+	c.extendDeadline(httpserve.TransferTimeout)
+	m, f, err := c.m.Backups.Download(c.ctx, c.actor)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	c.extendDeadline(httpserve.TransferTimeout) // creating the backup has used some of it
+	httpserve.Attach(c.http, m.FileName())
+	// Without a length, a response that ends early would look complete to the client.
+	c.http.Response().Header().Set("Content-Length", strconv.FormatInt(info.Size(), 10))
+	return c.http.Stream(http.StatusOK, api.DownloadBackup.Produces, f)
+}
+
+func listBackupFiles(c *call, p api.Page) ([]backups.Stored, error) {
+	list, _ := c.m.Backups.List(c.ctx) // the list has the errors
+	return paginate(c, p, list, backups.Stored.Path)
+}
+
+func listBackupCoverage(c *call, q api.ListBackupCoverageRequest) ([]backedup.Key, error) {
+	s := c.m.State()
+	var keys []backedup.Key
+	switch _, exists := s.Slots[q.Slot]; {
+	case q.Slot == "":
+		keys = backedup.OfKeys(s)
+	case exists:
+		keys = backedup.OfSlot(s, q.Slot)
+	default:
+		return nil, httperr.NotFound("there is no slot %q", acts.Clipped(q.Slot))
+	}
+	return paginate(c, q.Page, keys, func(k backedup.Key) string { return k.Slot + "/" + k.Fingerprint })
+}
+
+func setBackupPlan(c *call, q api.SetBackupPlanRequest) (backups.View, error) {
+	_, err := c.m.Cluster.Apply(c.ctx, &cluster.SetBackupPlan{Every: q.Every, At: q.At}, c.actor)
+	return c.backupStatus(err)
+}
+
+func testDestinations(c *call, q api.TestDestinationsRequest) ([]backups.Trial, error) {
+	c.extendDeadline(httpserve.TransferTimeout)
+	return c.m.Backups.Test(c.ctx, c.actor, q.Target)
+}
+
+func createRecoveryCode(c *call, q api.CreateRecoveryCodeRequest) (api.RecoveryCode, error) {
+	code, err := c.m.Backups.NewCode(c.actor, q.Replace)
+	defer clear(code)
+	return api.RecoveryCode{Code: string(code)}, err
+}
+
+func confirmRecoveryCode(c *call, q api.ConfirmRecoveryCodeRequest) (backups.View, error) {
+	if q.Again {
+		c.m.Backups.DiscardCode(c.actor)
+	}
+	return c.backupStatus(c.m.Backups.ConfirmCode(c.ctx, c.actor, []byte(q.Code)))
+}

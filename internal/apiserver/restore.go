@@ -1,0 +1,90 @@
+package apiserver
+
+import (
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/restore"
+)
+
+func restoreRoutes() []route {
+	return []route{
+		handle(api.OpenBackup, openBackup),
+		handle(api.GetOpenedBackup, getOpenedBackup),
+		handleObject(api.AnswerBackupCard, func(c *call, q api.AnswerCardRequest) (restore.Opened, error) {
+			return c.m.Restores.Opened(c.actor, q.ID)
+		}, answerBackupCard),
+		handleObject(api.RestoreBackupKeys, func(c *call, q api.RestoreBackupKeysRequest) (restore.Opened, error) {
+			return c.m.Restores.Opened(c.actor, q.ID)
+		}, restoreBackupKeys),
+		handle(api.UploadBackup, uploadBackup),
+		handle(api.PreviewRestore, previewRestore),
+		handle(api.RestoreCluster, restoreCluster),
+		handle(api.GetChecklist, getChecklist),
+		handle(api.DismissChecklistItem, dismissChecklistItem),
+	}
+}
+
+func openBackup(c *call, _ api.BackupForm) (restore.Opened, error) {
+	return httpserve.OpenBackup(c.http, c.m, c.actor)
+}
+
+func getOpenedBackup(c *call, q api.OpenedBackupRef) (restore.Opened, error) {
+	return c.m.Restores.Opened(c.actor, q.ID)
+}
+
+func answerBackupCard(c *call, open restore.Opened, q api.AnswerCardRequest) (restore.Opened, error) {
+	return c.m.Restores.GiveCard(c.ctx, c.actor, open.ID, []byte(q.Answer))
+}
+
+func restoreBackupKeys(c *call, open restore.Opened, q api.RestoreBackupKeysRequest) ([]acts.Job, error) {
+	c.extendDeadline(httpserve.TransferTimeout)
+	choice := restore.Choice{ID: open.ID, Keys: q.Keys, Deleted: q.Deleted, Destroyed: q.Destroyed, Foreign: q.OtherCluster}
+	jobs, err := c.m.Restores.Restore(c.ctx, c.actor, choice)
+	if err != nil {
+		return nil, err
+	}
+	var list []acts.Job
+	for _, j := range jobs {
+		started, err := c.started(j, nil)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, started.Job)
+	}
+	return list, nil
+}
+
+func uploadBackup(c *call, q api.UploadBackupRequest) (restore.ClusterView, error) {
+	v, err := c.cfg.Node.Entrance().Backup().Take(q.File)
+	return v, httperr.Expose(err)
+}
+
+func previewRestore(c *call, q api.RecoveryCode) (restore.ClusterView, error) {
+	v, err := c.cfg.Node.Entrance().Backup().Preview(c.ctx, []byte(q.Code))
+	return v, httperr.Expose(err)
+}
+
+func restoreCluster(c *call, q api.RestoreClusterRequest) (api.ClusterName, error) {
+	c.extendDeadline(httpserve.TransferTimeout)
+	if err := c.cfg.Node.Restore(c.ctx, c.actor, []byte(q.Code), q.People); err != nil {
+		return api.ClusterName{}, httperr.Expose(err)
+	}
+	m, err := c.cfg.Node.Member()
+	if err != nil {
+		return api.ClusterName{}, err
+	}
+	restored := m.State().Cluster
+	return api.ClusterName{ID: restored.ID, Name: restored.Name}, nil
+}
+
+func getChecklist(c *call, _ api.None) (checklist.List, error) { return c.m.Restores.Checklist() }
+
+func dismissChecklistItem(c *call, d checklist.Dismissal) (checklist.List, error) {
+	if err := c.m.Restores.Dismiss(c.ctx, c.actor, d); err != nil {
+		return checklist.List{}, err
+	}
+	return c.m.Restores.Checklist()
+}

@@ -1,0 +1,130 @@
+package httpserve
+
+import (
+	"errors"
+	"io"
+	"mime/multipart"
+	"os"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/restore"
+	"github.com/labstack/echo/v4"
+)
+
+// MaxBackupFields limits what a form keeps in memory. It is enough for the file, the code and each
+// slot of the largest backup.
+const MaxBackupFields = 1000
+
+// OpenBackup reads an api.BackupForm from the request, and opens the backup to restore keys.
+func OpenBackup(c echo.Context, m *node.Member, actor cluster.Actor) (restore.Opened, error) {
+	var f backupForm
+	defer f.close()
+	if err := f.read(c, m); err != nil {
+		return restore.Opened{}, err
+	}
+	return m.Restores.Open(c.Request().Context(), actor, f.file, f.size, f.code, f.slots...)
+}
+
+// StartDrill reads an api.BackupForm from the request, and starts a drill. It returns the job or,
+// if smart cards protect the keys, the drill that waits for them.
+func StartDrill(c echo.Context, m *node.Member, actor cluster.Actor) (*acts.Job, *restore.Opened, error) {
+	var f backupForm
+	defer f.close()
+	if err := f.read(c, m); err != nil {
+		return nil, nil, err
+	}
+	return m.Restores.Drill(c.Request().Context(), actor, f.file, f.size, f.code, f.slots...)
+}
+
+// A backupForm is an api.BackupForm whose backup is on the node's disk.
+type backupForm struct {
+	file   *os.File
+	size   int64
+	stored string
+	code   []byte
+	slots  []string
+}
+
+// close clears the recovery code. Closing an uploaded or fetched file deletes it, because it has no name.
+func (f *backupForm) close() {
+	clear(f.code)
+	if f.file != nil {
+		f.file.Close()
+	}
+}
+
+// read reads the form, and gets the stored backup if it names one.
+func (f *backupForm) read(c echo.Context, m *node.Member) error {
+	ExtendDeadline(c, TransferTimeout)
+	parts, err := c.Request().MultipartReader()
+	if err != nil {
+		return httperr.Invalid("the form does not contain a file")
+	}
+	for fields := 0; ; fields++ {
+		part, err := parts.NextPart()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return httperr.Invalid("the form data is malformed")
+		}
+		if fields == MaxBackupFields {
+			return httperr.Invalid("The form has more than %d fields: name fewer slots, or none for all of them.", MaxBackupFields)
+		}
+		if err := f.readPart(m, part); err != nil {
+			return err
+		}
+	}
+	switch {
+	case f.file != nil && f.stored != "":
+		err = httperr.Invalid("Choose either a stored backup or a file, not both.")
+	case f.stored == restore.Uploaded:
+		f.file, f.size, err = m.Restores.OpenUploaded()
+	case f.stored != "":
+		f.file, f.size, err = m.Backups.Fetch(c.Request().Context(), f.stored)
+	case f.file == nil:
+		err = httperr.Invalid("Choose the backup.")
+	}
+	return err
+}
+
+func (f *backupForm) readPart(m *node.Member, part *multipart.Part) (err error) {
+	var text []byte
+	switch part.FormName() {
+	case "file":
+		if part.FileName() == "" { // browsers send this if no file was chosen
+			return nil
+		}
+		if f.file != nil {
+			return httperr.Invalid("Choose one backup file.")
+		}
+		f.file, f.size, err = m.Backups.Hold(part)
+	case "code":
+		clear(f.code)
+		f.code, err = readField(part)
+	case "stored":
+		text, err = readField(part)
+		f.stored = string(text)
+	case "slot":
+		text, err = readField(part)
+		f.slots = append(f.slots, string(text))
+	}
+	return err
+}
+
+// readField reads a short field into a buffer that does not grow, so that a code leaves no copies.
+func readField(p *multipart.Part) ([]byte, error) {
+	b := make([]byte, 1<<10)
+	n, err := io.ReadFull(p, b)
+	if err == nil {
+		clear(b)
+		return nil, httperr.Invalid("A field of the form is too long.")
+	}
+	if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil, err
+	}
+	return b[:n], nil
+}
