@@ -291,7 +291,7 @@ type Right struct {
 func Rights() []Right {
 	var list []Right
 	for _, p := range []Permission{MayView, MayManageAccounts, MayManagePolicies, MayApprove, MayManageNodes, MayManageTrust, MayManageCodes, MayManageSlots, MayTendCodes, MayActivate,
-		MayManageKeys, MaySynchronize, MayManageApps, MayRestartApps, MayExportAudit, MayManageBackups, MayMakeBackups, MayDrill, MayManageEscrow, MayRecover, MayWithdraw, MayKeepAccount} {
+		MayManageKeys, MaySynchronize, MayManageApps, MayRestartApps, MayExportAudit, MayManageBackups, MayMakeBackups, MayDrill, MayManageEscrow, MayRecover, MayWithdraw, MayKeepAccount, MayRevokeTokens} {
 		g := grants[p]
 		list = append(list, Right{p, slices.Clone(g.whose()), g.slots, g.everyone, g.console})
 	}
