@@ -47,7 +47,7 @@ func TestExportAudit(t *testing.T) {
 
 func TestAuditFilter(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	row := auditRow{Entry: cluster.Entry{Seq: 7, Time: noon, Node: "node1", Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "anna"}, Act: "slot.activate",
+	row := auditRow{Entry: cluster.Entry{Seq: 7, Time: noon, Node: "node1", Actor: cluster.Actor{Kind: cluster.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "slot.activate",
 		Object: "slot/payments", Result: cluster.Refused, Detail: "wrong code", Alert: cluster.AlertDenied}}
 	for query, want := range map[string]bool{
 		"": true, "who=anna": true, "who=ann": false, "node=node1": true, "node=node2": false, "act=slot.activate": true, "act=slot": false,
