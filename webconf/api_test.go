@@ -49,7 +49,7 @@ func TestAPIBeforeMembership(t *testing.T) {
 			t.Errorf("%s %s: %s", r.Method, path, m)
 		}
 	}
-	var code firstCodeAnswer
+	var code api.FirstCode
 	s.ask(post, "/first-code", struct{}{}, http.StatusOK, &code)
 	if own, err := n.Entrance().Fingerprint(); err != nil || code.Fingerprint != own || code.For != "node" || code.WebConf != a.site.URL || n.Entrance().CheckCode(code.Code) != nil {
 		t.Errorf("the code of a new node: %+v, %v", code, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/slots"
 	"golang.org/x/crypto/argon2"
@@ -179,7 +180,7 @@ func invitationThatWaits(t *testing.T, a *appliance, s *socket, alice, bob *brow
 		t.Fatal(err)
 	}
 	alice.post("/cluster/invitations", "node", "node8", "hours", "2").wants(t, http.StatusOK, "valid for 2 h once it is approved", "Until then, the code cannot be used.")
-	var first, i invited
+	var first, i api.Invitation
 	s.ask(post, "/cluster/invitations", map[string]any{"node": "node9", "hours": 3}, http.StatusAccepted, &first)
 	s.ask(post, "/cluster/invitations", map[string]any{"node": "node9", "hours": 3}, http.StatusAccepted, &i)
 	if i.Code == "" || i.Fingerprint == "" || !i.Expires.IsZero() || i.Seconds != 3*3600 || !strings.Contains(i.Waits, "2 people") {

@@ -3,13 +3,13 @@ package webconf
 import (
 	"cmp"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/auditlog"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -58,74 +58,10 @@ func objectWords(object string) string {
 	return strings.TrimSpace(noun + " " + name)
 }
 
-// An auditFilter says which rows are wanted. What is zero does not filter.
-type auditFilter struct {
-	Result string // one of the cluster's results
-	Text   string // somewhere in the row, in any case
-	Who    string // name of an actor, or ID of an API token
-	Node   string
-	Act    string
-	Alerts bool // only those that somebody should look at
-	Since  time.Time
-	Until  time.Time
-}
-
-// readAuditFilter reads a filter from a query. Days count in UTC, and until a day is until its end.
-func readAuditFilter(q url.Values) (f auditFilter, err error) {
-	value := func(name string) string { return strings.TrimSpace(q.Get(name)) }
-	f = auditFilter{Result: value("result"), Text: value("text"), Who: value("who"), Node: value("node"), Act: value("act"), Alerts: value("alerts") != ""}
-	if f.Since, err = audit.ParseMoment(value("since"), false); err == nil {
-		f.Until, err = audit.ParseMoment(value("until"), true)
-	}
-	if err != nil {
-		return f, httperr.Invalid("%w", err)
-	}
-	return f, nil
-}
-
-// query is the filter as a query, without what is zero.
-func (f auditFilter) query() url.Values {
-	q := url.Values{}
-	for name, value := range map[string]string{"text": f.Text, "result": f.Result, "who": f.Who, "node": f.Node, "act": f.Act, "since": dayOf(f.Since), "until": dayOf(f.Until)} {
-		if value != "" {
-			q.Set(name, value)
-		}
-	}
-	if f.Alerts {
-		q.Set("alerts", "1")
-	}
-	return q
-}
-
-// dayOf writes a time as audit.ParseMoment reads it: as a day where it is the beginning or the end of one.
-func dayOf(t time.Time) string {
-	switch {
-	case t.IsZero():
-		return ""
-	case t.Equal(t.Truncate(24 * time.Hour)), t.Equal(t.Truncate(24*time.Hour).AddDate(0, 0, 1).Add(-1)):
-		return t.UTC().Format(time.DateOnly)
-	}
-	return t.UTC().Format(time.RFC3339)
-}
-
-func (f auditFilter) wants(r auditRow) bool {
-	switch {
-	case f.Result != "" && r.Result != f.Result, f.Who != "" && r.Actor.Name != f.Who && r.Actor.Token != f.Who, f.Node != "" && r.Node != f.Node,
-		f.Act != "" && r.Act != f.Act, f.Alerts && r.Alert == "",
-		!f.Since.IsZero() && r.Time.Before(f.Since), !f.Until.IsZero() && r.Time.After(f.Until):
-		return false
-	}
-	if f.Text == "" {
-		return true
-	}
-	all := strings.ToLower(strings.Join([]string{r.Act, words.ActWord(r.Act), r.Object, r.Detail, r.Intent, r.Node, r.Actor.String(), r.Actor.Token}, "\n"))
-	return strings.Contains(all, strings.ToLower(f.Text))
-}
-
 // auditRowsOf lists rows with sequence numbers below before (0: from the newest on), the newest first,
 // and tells whether there are more. The beginning of an act shows up in the row of its end, and by itself
 // only while the act is under way.
-func auditRowsOf(s *cluster.State, f auditFilter, before uint64, limit int) (rows []auditRow, more bool) {
+func auditRowsOf(s *cluster.State, f auditlog.Filter, before uint64, limit int) (rows []auditRow, more bool) {
 	for i, e := range slices.Backward(s.Audit) {
 		if before > 0 && e.Seq >= before {
 			continue
@@ -137,7 +73,7 @@ func auditRowsOf(s *cluster.State, f auditFilter, before uint64, limit int) (row
 		if e.Result != cluster.Started && e.ActID != "" {
 			row.Began, row.Intent = beginning(s.Audit[:i], e.ActID)
 		}
-		if !f.wants(row) {
+		if !f.Matches(e, row.Intent) {
 			continue
 		}
 		if len(rows) == limit {
@@ -161,7 +97,7 @@ func beginning(older []cluster.Entry, id string) (time.Time, string) {
 
 type auditView struct {
 	Rows   []auditRow
-	Filter auditFilter
+	Filter auditlog.Filter
 	Before uint64 // the page begins below this entry; 0: with the newest
 	Next   uint64 // where the next page begins; 0: there is none
 	First  uint64 // the oldest entry that is kept
@@ -174,7 +110,7 @@ type auditView struct {
 }
 
 func auditPage(c *call) error {
-	f, err := readAuditFilter(c.QueryParams())
+	f, err := auditlog.ParseFilter(c.QueryParams())
 	if err != nil {
 		return err
 	}
@@ -185,7 +121,15 @@ func auditPage(c *call) error {
 	return c.show(page{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(c.look(), f, before, c.covering())})
 }
 
-func newAuditView(s *situation.Situation, f auditFilter, before uint64, cover covering) auditView {
+func exportAudit(c *call) error {
+	f, err := auditlog.ParseFilter(c.readForm("export").Values)
+	if err != nil {
+		return err
+	}
+	return auditlog.Export(c, c.srv.log, c.m, c.actor, f.Since, f.Until)
+}
+
+func newAuditView(s *situation.Situation, f auditlog.Filter, before uint64, cover covering) auditView {
 	v := auditView{Filter: f, Before: before, Total: len(s.State.Audit), Node: s.Node, Status: s.Audit}
 	var more bool
 	v.Rows, more = auditRowsOf(s.State, f, before, auditRows)
@@ -226,8 +170,8 @@ func (auditView) Results() []string {
 func (v auditView) Gone() uint64 { return v.First - 1 }
 
 // Since and Until are the bounds as days.
-func (v auditView) Since() string { return dayOf(v.Filter.Since) }
-func (v auditView) Until() string { return dayOf(v.Filter.Until) }
+func (v auditView) Since() string { return auditlog.FormatBound(v.Filter.Since) }
+func (v auditView) Until() string { return auditlog.FormatBound(v.Filter.Until) }
 
 // Narrow tells whether a filter is set that stands behind "more".
 func (v auditView) Narrow() bool {
@@ -237,7 +181,7 @@ func (v auditView) Narrow() bool {
 
 // PagePath is the address of the page that begins below an entry.
 func (v auditView) PagePath(before uint64) string {
-	q := v.Filter.query()
+	q := v.Filter.Query()
 	if before > 0 {
 		q.Set("before", strconv.FormatUint(before, 10))
 	}

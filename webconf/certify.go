@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -195,9 +196,9 @@ func certificateFile(c *call) error {
 		block, _ := pem.Decode([]byte(st.Chain[0].PEM))
 		return c.Blob(http.StatusOK, "application/pkix-cert", block.Bytes)
 	case "certificate.pem":
-		return c.Blob(http.StatusOK, pemType, []byte(st.Chain[0].PEM))
+		return c.Blob(http.StatusOK, api.PEMChain, []byte(st.Chain[0].PEM))
 	}
-	return c.Blob(http.StatusOK, pemType, []byte(st.ChainPEM()))
+	return c.Blob(http.StatusOK, api.PEMChain, []byte(st.ChainPEM()))
 }
 
 // fileName is a label without what file systems do not take.

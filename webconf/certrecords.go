@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/issuing"
 )
@@ -30,7 +31,7 @@ func keptFile(c *call) error {
 			return notFound
 		}
 		httpserve.Attach(c, fileName(request.Name)+".csr")
-		return c.Blob(http.StatusOK, pemType, []byte(request.PEM))
+		return c.Blob(http.StatusOK, api.PEMChain, []byte(request.PEM))
 	}
 	name, isPEM := strings.CutSuffix(c.Param("file"), ".pem")
 	if !isPEM {
@@ -48,7 +49,7 @@ func keptFile(c *call) error {
 	}
 	httpserve.Attach(c, fileName(kept.Name)+"-"+kept.SHA256[:8]+strings.TrimPrefix(c.Param("file"), digest))
 	if chain {
-		return c.Blob(http.StatusOK, pemType, []byte(kept.ChainPEM))
+		return c.Blob(http.StatusOK, api.PEMChain, []byte(kept.ChainPEM))
 	}
-	return c.Blob(http.StatusOK, pemType, []byte(kept.PEM))
+	return c.Blob(http.StatusOK, api.PEMChain, []byte(kept.PEM))
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/auditlog"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
@@ -31,7 +32,7 @@ func TestAuditRows(t *testing.T) {
 	var seen []uint64
 	before, pages := uint64(0), 0
 	for {
-		rows, more := auditRowsOf(v.State, auditFilter{}, before, 7)
+		rows, more := auditRowsOf(v.State, auditlog.Filter{}, before, 7)
 		for _, r := range rows {
 			seen = append(seen, r.Seq)
 			if r.Act == "slot.activate" && r.Result != cluster.Started && r.Began.IsZero() {
@@ -52,7 +53,7 @@ func TestAuditRows(t *testing.T) {
 			t.Fatalf("entry %d comes after %d", seen[i], seen[i-1])
 		}
 	}
-	for filter, want := range map[auditFilter]int{{Result: cluster.Started}: 1, {Result: cluster.Failed}: 40, {Text: "ACTIVATED"}: 120, {Text: "no such thing"}: 0, {Text: "text", Result: cluster.Refused}: 40} {
+	for filter, want := range map[auditlog.Filter]int{{Result: cluster.Started}: 1, {Result: cluster.Failed}: 40, {Text: "ACTIVATED"}: 120, {Text: "no such thing"}: 0, {Text: "text", Result: cluster.Refused}: 40} {
 		if rows, _ := auditRowsOf(v.State, filter, 0, 1000); len(rows) != want {
 			t.Errorf("%+v: %d rows, want %d", filter, len(rows), want)
 		}

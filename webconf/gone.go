@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -27,7 +27,7 @@ var (
 	// replacing does the first two steps in one: the broken node goes, and there is an invitation for its name.
 	replacing = &departure{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.", guide: guideReplacing,
 		act: func(c *call, node string, giveUp bool) error {
-			return c.showInvited(c.m.Replace(c.Request().Context(), c.actor, node, giveUp, replaceLife))
+			return c.showInvited(c.m.Replace(c.Request().Context(), c.actor, node, giveUp, api.ReplacementTime))
 		}}
 	stealing = &departure{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.", guide: guideStolen,
 		act: func(c *call, node string, _ bool) error {
@@ -37,9 +37,6 @@ var (
 			return c.done("/cluster/stolen", fmt.Sprintf("%s has been removed from the cluster and can never join again. Now replace or revoke the keys that it held.", node))
 		}}
 )
-
-// replaceLife is how long the new machine has to join: it may have to be installed first.
-const replaceLife = 24 * time.Hour
 
 func gonePath(departure, node string) string {
 	return "/cluster/" + departure + "/" + url.PathEscape(node)
@@ -208,22 +205,3 @@ func guideStolen(s *situation.Situation, v *goneView) {
 		{Do: "If it held the owner key,", Text: "replace the owner of the cluster after this.", Link: "Identity keys", Path: "/identity/keys"},
 	}
 }
-
-func apiReplaceNode(c *call, q struct {
-	GiveUp bool `json:"give_up,omitempty"`
-}) (invited, error) {
-	return invitedTo(c.m.Replace(c.Request().Context(), c.actor, c.Param("node"), q.GiveUp, replaceLife))
-}
-
-// lossesAnswer is what is lost with a node, and what brings back the keys that only it has.
-type lossesAnswer struct {
-	coverage.Losses
-	BackedUp []backedup.Fallback `json:"backed_up,omitempty"`
-}
-
-func apiLosses(c *call) (lossesAnswer, error) {
-	l, err := c.m.Losses(c.Param("node"))
-	return lossesAnswer{l, backedup.OnlyOn(c.m.State(), l.Node)}, err
-}
-
-func apiTheft(c *call) (coverage.Theft, error) { return c.m.Theft(c.Param("node")) }

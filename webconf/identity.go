@@ -190,24 +190,6 @@ func (c *call) request(name string, r *x509.CertificateRequest) error {
 	return c.Blob(http.StatusOK, "application/x-pem-file", identity.EncodeRequest(r))
 }
 
-func ownerFile(c *call) error {
-	httpserve.Attach(c, "owner.pem")
-	return c.Blob(http.StatusOK, pemType, c.m.OwnerPEM())
-}
-
-func chainFile(c *call) error {
-	name := c.Param("node")
-	chain, err := c.m.Chain(name)
-	if err != nil {
-		return err
-	}
-	httpserve.Attach(c, name+"-chain.pem")
-	return c.Blob(http.StatusOK, pemType, chain)
-}
-
-// pemType is what RFC 8555, section 9.1, registers for chains of certificates.
-const pemType = "application/pem-certificate-chain"
-
 // trustMark is whether one node takes packages from another.
 func trustMark(c trustCell) words.Mark {
 	switch {

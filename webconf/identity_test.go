@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -243,7 +244,7 @@ func renewByForm(t *testing.T, a *appliance, alice, carl *browser) {
 func identityFiles(t *testing.T, b *browser) {
 	t.Helper()
 	owner, chain := b.get("/identity/owner.pem"), b.get("/identity/nodes/node2/chain.pem")
-	if owner.status != http.StatusOK || strings.Count(owner.body, "BEGIN CERTIFICATE") != 1 || owner.header.Get("Content-Type") != pemType {
+	if owner.status != http.StatusOK || strings.Count(owner.body, "BEGIN CERTIFICATE") != 1 || owner.header.Get("Content-Type") != api.PEMChain {
 		t.Errorf("owner.pem: %d %v", owner.status, owner.header)
 	}
 	if strings.Count(chain.body, "BEGIN CERTIFICATE") != 2 || !strings.HasSuffix(chain.body, owner.body) || !strings.Contains(chain.header.Get("Content-Disposition"), "node2-chain.pem") {

@@ -1,9 +1,11 @@
 package webconf
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -143,4 +145,29 @@ func replaceOwner(c *call) error {
 		return showKeys(c, f)
 	}
 	return c.done("/identity/keys", "The owner is being replaced. This page shows the progress.")
+}
+
+// certificates are those that somebody brings: of a node, an owner, or both in this order.
+type certificates []*x509.Certificate
+
+func (c certificates) first() *x509.Certificate {
+	if len(c) == 0 {
+		return nil
+	}
+	return c[0]
+}
+
+func (c certificates) last() *x509.Certificate {
+	if len(c) == 0 {
+		return nil
+	}
+	return c[len(c)-1]
+}
+
+// broughtCertificates are those in a text; none where there is no text.
+func broughtCertificates(text string) (certificates, error) {
+	if text == "" {
+		return nil, nil
+	}
+	return identity.DecodeChain([]byte(text))
 }

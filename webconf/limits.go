@@ -70,11 +70,4 @@ const (
 	mostSeats    = 60 // of other nodes: when there are more, only those that are not active are listed
 	mostJobs     = 50
 	mostJobKeys  = 200 // of one import's report
-
-	// maxAPIEntries bounds one answer of the audit trail.
-	maxAPIEntries = 1000
-
-	// maxInviteHours is how long an invitation lasts at most. Package cluster has the rule; asked here, it
-	// is refused at the right field.
-	maxInviteHours = 24
 )

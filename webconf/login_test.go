@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -28,7 +29,7 @@ func TestLoginAPI(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	s := newSocket(t, a.web)
-	var sessions sessionsReply
+	var sessions api.ListSessionsResponse
 	s.ask(get, "/people/alice/sessions", nil, 200, &sessions)
 	if len(sessions.Sessions) != 1 || sessions.Sessions[0].Method != "password" || sessions.Sessions[0].Address != "127.0.0.1" || len(sessions.Silent) > 0 {
 		t.Fatalf("sessions: %+v", sessions)
@@ -41,7 +42,7 @@ func TestLoginAPI(t *testing.T) {
 
 	cert := clientCertificate(t, "Alice", nil)
 	s.ask(post, "/people/alice/factors/certificate", map[string]any{"name": "card", "certificate": cert.Certificate[0]}, 204, nil)
-	var factors factorsReply
+	var factors api.ListFactorsResponse
 	s.ask(get, "/people/alice/factors", nil, 200, &factors)
 	if len(factors.Factors) != 1 || factors.Factors[0].Name != "card" || factors.Factors[0].Subject != "CN=Alice" || len(factors.Locks) > 0 {
 		t.Errorf("factors: %+v", factors)

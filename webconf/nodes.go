@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node"
@@ -191,8 +192,8 @@ func newNodeRow(s *situation.Situation, n cluster.Node) nodeRow {
 func inviteNode(c *call) error {
 	f := c.readForm("invite")
 	hours, err := strconv.Atoi(f.text("hours"))
-	if err != nil || hours < 1 || hours > maxInviteHours {
-		f.fail("hours", "Enter how many hours the invitation is valid: a number from 1 to %d.", maxInviteHours)
+	if err != nil || hours < 1 || hours > api.MaxInvitationHours {
+		f.fail("hours", "Enter how many hours the invitation is valid: a number from 1 to %d.", api.MaxInvitationHours)
 		return showCluster(c, f, nil)
 	}
 	if err := c.showInvited(c.m.Invite(c.Request().Context(), c.actor, f.text("node"), time.Duration(hours)*time.Hour)); err != nil {
@@ -203,11 +204,13 @@ func inviteNode(c *call) error {
 
 // showInvited shows an invitation, also one that waits for an approval.
 func (c *call) showInvited(made node.Invitation, err error) error {
-	i, err := invitedTo(made, err)
-	if err != nil {
+	waits := ""
+	if made.Code != "" && httperr.Approval(err) != "" {
+		waits = err.Error()
+	} else if err != nil {
 		return err
 	}
-	return showCluster(c, newForm("invite", map[string]string{"hours": "1"}), &i.Invitation, words.Sentence(i.Waits))
+	return showCluster(c, newForm("invite", map[string]string{"hours": "1"}), &made, words.Sentence(waits))
 }
 
 func withdrawInvitation(c *call) error {

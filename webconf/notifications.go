@@ -15,27 +15,6 @@ func notificationRoutes() []route {
 	}
 }
 
-func apiNotificationRoutes() []route {
-	return []route{
-		{get, v1 + paths.Notifications, cluster.MayView, answer(apiNotifications), none},
-		{post, v1 + testNotificationsPath, cluster.MayManageNodes, answerTo(apiTestNotifications), small},
-	}
-}
-
-func apiNotifications(c *call) (notify.Overview, error) {
-	return c.srv.node.Reporter().Overview(c.Request().Context()), nil
-}
-
-// A recipientName names a recipient of notifications. Empty means all of them.
-type recipientName struct {
-	Recipient string `json:"recipient"`
-}
-
-func apiTestNotifications(c *call, q recipientName) ([]notify.TestResult, error) {
-	c.patience(uploadTime)
-	return c.m.TestNotifications(c.Request().Context(), c.actor, q.Recipient)
-}
-
 type notificationsView struct {
 	notify.Overview
 	More  int // notices that are not listed
@@ -56,7 +35,8 @@ func notificationsPage(c *call) error {
 }
 
 func testNotifications(c *call) error {
-	tests, err := apiTestNotifications(c, recipientName{c.readForm("test").text("recipient")})
+	c.patience(uploadTime)
+	tests, err := c.m.TestNotifications(c.Request().Context(), c.actor, c.readForm("test").text("recipient"))
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -96,7 +97,7 @@ func TestPeople(t *testing.T) {
 
 func apiPeopleTest(t *testing.T, s *socket) {
 	t.Helper()
-	var made passworded
+	var made api.TemporaryPassword
 	s.ask(post, "/people", people.NewPerson{Name: "dora", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"tls"}}}}, http.StatusOK, &made)
 	if len(made.Password) != 20 || !made.MustChange || made.Name != "dora" {
 		t.Errorf("made %+v", made.Person)
@@ -118,7 +119,7 @@ func apiPeopleTest(t *testing.T, s *socket) {
 	}
 	s.refused(s.send(put, "/people/"+testAccount, "application/json", strings.NewReader(`{"roles":[]}`)), http.StatusConflict, "conflict")
 	s.refused(s.send(remove, "/people/"+testAccount, "", nil), http.StatusConflict, "conflict")
-	var again passworded
+	var again api.TemporaryPassword
 	s.ask(post, "/people/dora/password", struct{}{}, http.StatusOK, &again)
 	if again.Password == made.Password || again.Password == "" {
 		t.Error("the temporary password is not a new one")

@@ -7,28 +7,14 @@ import (
 
 // How other people log in: for whoever manages accounts.
 
-// otherAccount is the account in the path, which is not the one in use: on the page of their own account
-// people enter their password before a way to log in goes, and here they do not.
+// otherAccount returns the account in the path, unless it is the one in use.
 func (c *call) otherAccount() (cluster.Account, error) {
-	a, err := c.namedAccount()
-	if err == nil && a.Name == c.actor.Name {
-		err = &cluster.Error{Code: cluster.Conflict, Message: "this is your own account: change its login methods on the page \"Your account\""}
-	}
-	return a, err
-}
-
-func (c *call) namedAccount() (cluster.Account, error) {
-	name := c.Param("name")
-	a, ok := c.m.State().Accounts[name]
-	if !ok {
-		return a, &cluster.Error{Code: cluster.NotFound, Message: "there is no such account"}
-	}
-	return a, nil
+	return c.m.Accounts.Other(c.actor, c.Param("name"))
 }
 
 // meansPage shows how somebody logs in. One's own is on one's own page.
 func meansPage(c *call) error {
-	a, err := c.namedAccount()
+	a, err := c.m.Accounts.Account(c.Param("name"))
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -76,30 +75,4 @@ func agreeToForce(c *call) error {
 		return err
 	}
 	return c.done("/cluster/recover", "Your agreement has been recorded. It is valid for an hour, on this node.")
-}
-
-// apiLeave lets a node that was removed or left behind begin anew.
-func apiLeave(c *call) (nothing, error) {
-	if c.m == nil {
-		return nothing{}, c.alone
-	}
-	return nothing{}, c.m.Leave()
-}
-
-// apiStay lets a node that was left behind go on with the others that were.
-func apiStay(c *call) (nothing, error) {
-	if c.m == nil {
-		return nothing{}, c.alone
-	}
-	return nothing{}, c.m.Stay(c.Request().Context(), c.actor)
-}
-
-func apiRemains(c *call) (recovery.Remains, error) { return c.m.Recovery.Remains(c.actor) }
-
-func apiForceRule(c *call, q struct {
-	Sentence string `json:"sentence"`
-	Behind   bool   `json:"behind,omitempty"`
-}) (cluster.Forced, error) {
-	made, err := c.m.Recovery.Force(c.actor, q.Sentence, q.Behind)
-	return made, httperr.Expose(err)
 }

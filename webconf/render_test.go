@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/auditlog"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -101,8 +102,8 @@ func plainPages(v *situation.Situation, text string) []page {
 		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 2)},
 		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text}, 1)},
 		keylessPage(v, text, 2),
-		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditFilter{}, 0, coveringOf(nil))},
-		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditFilter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text)))},
+		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditlog.Filter{}, 0, coveringOf(nil))},
+		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditlog.Filter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text)))},
 		{Name: "applications", Title: "Applications", Nav: "/applications", Data: newApplicationsView(v)},
 		{Name: "application", Title: "New", Nav: "/applications", Form: newForm("app", nil), Data: newApplicationView(v, nil, newForm("app", nil))},
 		{Name: "application", Title: "New", Nav: "/applications", Form: failed("app", text), Data: newApplicationView(v, nil, failed("app", text))},

@@ -257,8 +257,8 @@ func clusterRoutes() []route {
 		{get, "/cluster/nodes/:node", cluster.MayView, nodePage, none},
 		{get, "/cluster/nodes/:node/identity.jwk", cluster.MayView, identityKey, none},
 		{get, "/identity", cluster.MayView, identityPage, none},
-		{get, "/identity/owner.pem", cluster.MayView, ownerFile, none},
-		{get, "/identity/nodes/:node/chain.pem", cluster.MayView, chainFile, none},
+		{get, "/identity/owner.pem", cluster.MayView, fileOf(api.DownloadOwnerCertificate), none},
+		{get, "/identity/nodes/:node/chain.pem", cluster.MayView, fileOf(api.DownloadNodeChain), none},
 		{get, "/identity/request.csr", cluster.MayManageNodes, requestFile, none},
 		{post, "/identity/renew", cluster.MayManageNodes, renewIdentity, small},
 		{get, "/identity/keys", cluster.MayManageNodes, keysPage, none},
@@ -278,77 +278,3 @@ func clusterRoutes() []route {
 
 // v1 is the version of the API that there is.
 const v1 = "/api/v1"
-
-// apiRoutes is the JSON API of the Unix socket.
-func apiRoutes() []route {
-	return slices.Concat(apiClusterRoutes(), apiPeopleRoutes(), apiWorkRoutes(), apiNotificationRoutes())
-}
-
-// apiClusterRoutes is the nodes, their identities and trust.
-func apiClusterRoutes() []route {
-	return []route{
-		{post, v1 + "/cluster/init", public, answerTo(apiInit), small},
-		{post, v1 + "/cluster/leave", public, answer(apiLeave), small},
-		{post, v1 + "/cluster/stay", public, answer(apiStay), small},
-		{post, v1 + "/cluster/join", public, answerTo(apiJoin), small},
-		{post, v1 + "/identity/request", public, answerTo(apiRequestIdentity), small},
-		{post, v1 + "/cluster/invitations", cluster.MayManageNodes, answerTo(apiInvite), small},
-		{get, v1 + "/cluster/settings", cluster.MayView, answer(apiSettings), none},
-		{put, v1 + "/cluster/settings", cluster.MayManageNodes, answerTo(apiSaveSettings), small},
-		{post, v1 + "/cluster/settings/lease", cluster.MayManageNodes, answerTo(apiTakeLease), small},
-		{post, v1 + "/cluster/settings/lease/extend", cluster.MayManageNodes, answerTo(apiExtendLease), small},
-		{post, v1 + "/cluster/settings/lease/release", cluster.MayManageNodes, answerTo(apiReleaseLease), small},
-		{get, v1 + "/cluster/agreement", cluster.MayView, answer(apiAgreement), none},
-		{get, v1 + "/cluster/recover", cluster.MayView, answer(apiRemains), none},
-		{post, v1 + "/cluster/recover", cluster.MayManageNodes, answerTo(apiForceRule), small},
-		{get, v1 + "/cluster/nodes/:node/losses", cluster.MayView, answer(apiLosses), none},
-		{post, v1 + "/cluster/nodes/:node/replace", cluster.MayManageNodes, answerTo(apiReplaceNode), small},
-		{get, v1 + "/cluster/nodes/:node/theft", cluster.MayView, answer(apiTheft), none},
-		{get, v1 + "/cluster/stolen", cluster.MayView, answer(apiThefts), none},
-		{post, v1 + "/cluster/stolen", cluster.MayManageNodes, answerTo(apiSettleStolen), small},
-		{put, v1 + "/cluster/nodes/:node/vote", cluster.MayManageNodes, answerTo(apiSetVote), small},
-		{remove, v1 + "/cluster/nodes/:node", cluster.MayManageNodes, answer(apiRemoveNode), none},
-		{get, v1 + "/identity", cluster.MayView, answer(apiIdentity), none},
-		{post, v1 + "/identity/renew", cluster.MayManageNodes, answerTo(apiRenewIdentity), small},
-		{post, v1 + "/identity/owner", cluster.MayManageNodes, answerTo(apiReplaceOwner), small},
-		{get, v1 + "/identity/owner.pem", cluster.MayView, ownerFile, none},
-		{get, v1 + "/identity/nodes/:node/chain.pem", cluster.MayView, chainFile, none},
-		{get, v1 + "/identity/trust/:trusting/:trusted", cluster.MayView, answer((*call).severedOf), none},
-		{put, v1 + "/identity/trust/:trusting/:trusted", cluster.MayManageTrust, answerTo(apiMakeTrust), small},
-		{remove, v1 + "/identity/trust/:trusting/:trusted", cluster.MayManageTrust, answer(apiRemoveTrust), none},
-		{post, v1 + "/first-code", public, answerTo(apiFirstCode), small},
-	}
-}
-
-// apiPeopleRoutes is who may do what, and what takes several.
-func apiPeopleRoutes() []route {
-	return []route{
-		{get, v1 + "/approvals", cluster.MayView, answer(apiApprovals), none},
-		{get, v1 + "/approvals/:id", cluster.MayView, answer(apiApproval), none},
-		{post, v1 + "/approvals/:id/withdraw", cluster.MayWithdraw, answerTo(apiWithdrawApproval), small},
-		{get, v1 + "/policies", cluster.MayView, answer(apiPolicies), none},
-		{put, v1 + "/policies/:act", cluster.MayManagePolicies, answerTo(apiSetPolicy), small},
-		{remove, v1 + "/policies/:act", cluster.MayManagePolicies, answer(apiRemovePolicy), none},
-
-		{get, v1 + "/people", cluster.MayView, answer(apiPeople), none},
-		{post, v1 + "/people", cluster.MayManageAccounts, answerTo(apiAddPerson), small},
-		{put, v1 + "/people/:name", cluster.MayManageAccounts, answerAbout((*call).person, apiChangePerson), small},
-		{post, v1 + "/people/:name/password", cluster.MayManageAccounts, answerAbout((*call).person, apiResetPerson), small},
-		{remove, v1 + "/people/:name", cluster.MayManageAccounts, answer(apiRemovePerson), none},
-	}
-}
-
-// apiWorkRoutes is jobs and applications, how people log in, and what was done.
-func apiWorkRoutes() []route {
-	return []route{
-		{get, v1 + "/people/:name/sessions", cluster.MayManageAccounts, answer(apiSessions), none},
-		{post, v1 + "/people/:name/sessions/end", cluster.MayManageAccounts, answerAbout((*call).otherAccount, apiEndSessions), small},
-		{post, v1 + "/people/:name/unlock", cluster.MayManageAccounts, answerAbout((*call).otherAccount, apiUnlock), small},
-		{get, v1 + "/people/:name/factors", cluster.MayManageAccounts, answer(apiFactors), none},
-		{post, v1 + "/people/:name/factors/remove", cluster.MayManageAccounts, answerAbout((*call).otherAccount, apiRemoveFactor), small},
-		{post, v1 + "/people/:name/factors/certificate", cluster.MayManageAccounts, answerAbout((*call).otherAccount, apiAddCertificate), small},
-		{get, v1 + "/audit", cluster.MayView, answer(apiAudit), none},
-		{get, v1 + "/audit/status", cluster.MayView, answer(apiAuditStatus), none},
-		{post, v1 + "/audit/export", cluster.MayExportAudit, apiExportAudit, small},
-	}
-}

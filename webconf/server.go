@@ -125,22 +125,13 @@ func (s *Server) Handler() http.Handler {
 // API is the JSON API, to be served on a Unix socket whose file permissions say who may use it. The
 // http.Server needs ConnContext, so that the audit trail can name who asked.
 func (s *Server) API() http.Handler {
-	e, declared := s.router(apiRoutes(), (*call).fromSocket, apiError), echo.WrapHandler(s.api.SocketHandler())
-	for _, op := range api.Operations() {
-		e.Add(op.Method, api.Prefix+op.Path, declared)
-	}
-	return e
+	return s.api.SocketHandler()
 }
 
 // ConnContext, as the ConnContext of the http.Server on the Unix socket, remembers which user of this
 // machine is at the other end.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	return apiserver.ConnContext(ctx, c)
-}
-
-func (c *call) fromSocket() (err error) {
-	c.actor, err = apiserver.SocketActor(c.Request().Context())
-	return err
 }
 
 // fileOf returns a handler that sends the file of an operation of the API.

@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/auditlog"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -41,7 +42,7 @@ func statusPage(c *call) error {
 }
 
 func newStatusView(v *situation.Situation) statusView {
-	rows, _ := auditRowsOf(v.State, auditFilter{}, 0, recentRows)
+	rows, _ := auditRowsOf(v.State, auditlog.Filter{}, 0, recentRows)
 	return statusView{
 		Problems: v.Problems(), Active: v.Active(), Slots: len(v.Slots), Keys: v.Summary, Answers: len(v.Names()) - len(v.Silent()),
 		Nodes: len(v.State.Nodes), Recent: rows, Forecast: v.Forecasts()[0], Votes: v.Votes(), Single: len(v.State.Nodes) == 1, NoSlots: len(v.State.Slots) == 0,

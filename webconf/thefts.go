@@ -47,12 +47,3 @@ func writeThefts(w *csv.Writer, thefts []coverage.Theft) error {
 	w.Flush()
 	return w.Error()
 }
-
-func apiThefts(c *call) ([]coverage.Theft, error) { return c.m.Thefts(), nil }
-
-func apiSettleStolen(c *call, q struct {
-	Record string `json:"record"`
-	Key    string `json:"key,omitempty"`
-}) (nothing, error) {
-	return nothing{}, c.m.SettleStolen(c.Request().Context(), c.actor, q.Record, q.Key)
-}

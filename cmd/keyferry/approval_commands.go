@@ -2,10 +2,10 @@ package main
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf"
@@ -21,13 +21,17 @@ func (a *app) approvalsCommand() *cobra.Command {
 access to keys in a way that only security officers decide. The request is created when you try
 the action. People approve in WebConf; this is not possible on the command line.`,
 		Args: cobra.NoArgs,
-		RunE: list(a, at("/approvals"), approvalsTable),
+		RunE: call(a, api.ListApprovals, nil, approvalsTable),
 	})
 	c.AddCommand(
-		a.dataFlag(&cobra.Command{Use: "list", Short: "List requests", Args: cobra.NoArgs, RunE: list(a, at("/approvals"), approvalsTable)}),
-		a.dataFlag(&cobra.Command{Use: "show ID", Short: "Show one request: why it needs approval, who would gain access, and who has approved it", Args: cobra.ExactArgs(1), RunE: list(a, at("/approvals/%s"), approvalTable)}),
-		a.dataFlag(&cobra.Command{Use: "withdraw ID", Short: "Withdraw a request that was made on this command line", Args: cobra.ExactArgs(1), RunE: send(a, "/approvals/%s/withdraw", nil, approvalTable)}))
+		a.dataFlag(&cobra.Command{Use: "list", Short: "List requests", Args: cobra.NoArgs, RunE: call(a, api.ListApprovals, nil, approvalsTable)}),
+		a.dataFlag(&cobra.Command{Use: "show ID", Short: "Show one request: why it needs approval, who would gain access, and who has approved it", Args: cobra.ExactArgs(1), RunE: call(a, api.GetApproval, approvalArg, approvalTable)}),
+		a.dataFlag(&cobra.Command{Use: "withdraw ID", Short: "Withdraw a request that was made on this command line", Args: cobra.ExactArgs(1), RunE: call(a, api.WithdrawApproval, approvalArg, approvalTable)}))
 	return c
+}
+
+func approvalArg(_ *cobra.Command, args []string) (api.ApprovalRef, error) {
+	return api.ApprovalRef{ID: args[0]}, nil
 }
 
 func approvalsTable(list []approvals.View, row func(...any)) {
@@ -134,12 +138,13 @@ func (a *app) policiesCommand() *cobra.Command {
 		Short: "List policies, which say what needs approval; set and remove them",
 		Long:  acts + "\nChanging or removing a policy needs the approvals that it requires itself.",
 		Args:  cobra.NoArgs,
-		RunE:  list(a, at("/policies"), policiesTable),
+		RunE:  call(a, api.ListPolicies, nil, policiesTable),
 	})
 	c.AddCommand(
-		a.dataFlag(&cobra.Command{Use: "list", Short: "List policies", Args: cobra.NoArgs, RunE: list(a, at("/policies"), policiesTable)}),
+		a.dataFlag(&cobra.Command{Use: "list", Short: "List policies", Args: cobra.NoArgs, RunE: call(a, api.ListPolicies, nil, policiesTable)}),
 		a.policySet(),
-		&cobra.Command{Use: "remove ACT", Short: "Remove a policy, so that the action needs no approval", Args: cobra.ExactArgs(1), RunE: a.tell(http.MethodDelete, "/policies/%s", nil)})
+		&cobra.Command{Use: "remove ACT", Short: "Remove a policy, so that the action needs no approval", Args: cobra.ExactArgs(1),
+			RunE: call(a, api.RemovePolicy, fromArgs(func(args []string) api.PolicyRef { return api.PolicyRef{Act: args[0]} }), nil)})
 	return c
 }
 
@@ -162,13 +167,13 @@ func (a *app) policySet() *cobra.Command {
 		Use:   "set ACT --needs N",
 		Short: "Set how many people, in addition to the requester, must approve an action",
 		Args:  cobra.ExactArgs(1),
-		RunE: a.tell(http.MethodPut, "/policies/%s", func(c *cobra.Command, _ []string) (any, error) {
-			policy := map[string]any{"needs": needs, "role": role}
+		RunE: call(a, api.SetPolicy, func(c *cobra.Command, args []string) (api.SetPolicyRequest, error) {
+			q := api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: args[0]}, Needs: needs, Role: role}
 			if c.Flags().Changed("signed") {
-				policy["signed"] = signed
+				q.Signed = &signed
 			}
-			return policy, nil
-		}),
+			return q, nil
+		}, nil),
 	}
 	c.Flags().IntVar(&needs, "needs", 1, "`number` of people, 1 to 10")
 	c.Flags().StringVar(&role, "role", cluster.SecurityOfficer, "`role` that they must have")

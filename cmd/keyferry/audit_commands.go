@@ -6,16 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/spf13/cobra"
 )
@@ -23,20 +20,19 @@ import (
 func (a *app) auditCommand() *cobra.Command {
 	var limit int
 	var alerts bool
-	filter := map[string]*string{"text": nil, "who": nil, "node": nil, "act": nil, "result": nil, "since": nil, "until": nil}
+	var filter api.AuditFilter
 	c := &cobra.Command{
 		Use:   "audit",
 		Short: "Show the audit log, newest entries last; export and verify it",
 		Args:  cobra.NoArgs,
-		RunE: list(a, func([]string) string {
-			q := url.Values{"limit": {strconv.Itoa(limit)}}
-			for name, value := range filter {
-				q.Set(name, *value)
+		RunE: call(a, api.ListAuditEntries, func(*cobra.Command, []string) (q api.ListAuditEntriesRequest, err error) {
+			if limit < 1 {
+				return q, fmt.Errorf("limit must be a number from 1 to %d", api.MaxPage)
 			}
 			if alerts {
-				q.Set("alerts", "1")
+				filter.Alerts = "1"
 			}
-			return "/audit?" + q.Encode()
+			return api.ListAuditEntriesRequest{Limit: uint64(limit), AuditFilter: filter}, nil
 		}, func(entries []cluster.Entry, row func(...any)) {
 			row("SEQ", "TIME", "NODE", "WHO", "ACTION", "OBJECT", "RESULT", "ALERT", "DETAIL")
 			for _, e := range slices.Backward(entries) {
@@ -44,12 +40,13 @@ func (a *app) auditCommand() *cobra.Command {
 			}
 		}),
 	}
-	for name, usage := range map[string]string{
-		"text": "only entries with this `text`", "who": "only entries by the person, node or API token with this `name` or ID", "node": "only entries of this `node`", "act": "only this `action`, as in the list",
-		"result": "only with this `result`: started, done, refused or failed", "since": "only since this `day` or RFC 3339 time (UTC)", "until": "only until this `day` or RFC 3339 time (UTC)",
-	} {
-		filter[name] = c.Flags().String(name, "", usage)
-	}
+	c.Flags().StringVar(&filter.Text, "text", "", "only entries with this `text`")
+	c.Flags().StringVar(&filter.Who, "who", "", "only entries by the person, node or API token with this `name` or ID")
+	c.Flags().StringVar(&filter.Node, "node", "", "only entries of this `node`")
+	c.Flags().StringVar(&filter.Act, "act", "", "only this `action`, as in the list")
+	c.Flags().StringVar(&filter.Result, "result", "", "only with this `result`: started, done, refused or failed")
+	c.Flags().StringVar(&filter.Since, "since", "", "only since this `day` or RFC 3339 time (UTC)")
+	c.Flags().StringVar(&filter.Until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")
 	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`")
 	c.AddCommand(a.auditStatus(), a.auditExport(), a.auditVerify())
@@ -62,7 +59,7 @@ func (a *app) auditStatus() *cobra.Command {
 		Short: "Show how far the audit log is checked and signed",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			s, err := get[audit.AuditStatus](c.Context(), a.client(), "/audit/status")
+			s, err := api.GetAuditStatus.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
 				return err
 			}
@@ -120,13 +117,8 @@ the audit log.`,
 			if err != nil {
 				return err
 			}
-			body := strings.NewReader(fmt.Sprintf(`{"since":%q,"until":%q}`, from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano)))
-			cl := a.client()
-			err = writeWhole(file, func(w io.Writer) error {
-				return cl.Send(c.Context(), http.MethodPost, "/audit/export", "application/json", body, func(r io.Reader) error {
-					_, err := io.Copy(w, r)
-					return err
-				})
+			return writeWhole(file, func(w io.Writer) error {
+				return copyFile(c.Context(), a.client(), api.ExportAudit, api.ExportAuditRequest{Since: from, Until: to}, w)
 			}, func(r io.Reader) error { // it may have been cut off on the way
 				v, err := audit.Verify(r, nil)
 				if err == nil && !v.Intact() {
@@ -137,7 +129,6 @@ the audit log.`,
 				}
 				return err
 			})
-			return err
 		},
 	}
 	c.Flags().StringVarP(&file, "output", "o", "", "`file` to write")

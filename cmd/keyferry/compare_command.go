@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
 	"github.com/spf13/cobra"
 )
@@ -17,7 +18,7 @@ node computes a hash of it at the same log entry. The command fails if the hashe
 that are offline are listed, but are not an error.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			found, err := get[node.Agreement](c.Context(), a.client(), "/cluster/agreement")
+			found, err := api.CompareNodes.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
 				return err
 			}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -31,7 +32,7 @@ type approver struct {
 
 func newApprover(t *testing.T, n *loneNode, name string) *approver {
 	t.Helper()
-	var made withPassword
+	var made api.TemporaryPassword
 	if err := json.Unmarshal([]byte(n.must("", "people", "add", name, "--role", "auditor", "-o", "json")), &made); err != nil {
 		t.Fatal(err)
 	}

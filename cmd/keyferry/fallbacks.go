@@ -8,26 +8,19 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // Commands that remove keys say what brings them back. They ask before they act, because the cluster forgets a key that is gone. An
 // error leaves the answer empty: the act itself reports what is wrong.
 
-// nodeLosses is what is lost with a node.
-type nodeLosses struct {
-	coverage.Losses
-	BackedUp []backedup.Fallback `json:"backed_up,omitempty"`
-}
-
 func (a *app) keyBefore(ctx context.Context, key api.KeyRef) api.GetKeyResponse {
 	d, _ := api.GetKey.Call(ctx, a.client(), key)
 	return d
 }
 
-func (a *app) lossesBefore(ctx context.Context, node string) nodeLosses {
-	l, _ := get[nodeLosses](ctx, a.client(), "/cluster/nodes/"+segment(node)+"/losses")
+func (a *app) lossesBefore(ctx context.Context, node string) api.NodeLosses {
+	l, _ := api.GetNodeLosses.Call(ctx, a.client(), api.NodeRef{Node: node})
 	return l
 }
 

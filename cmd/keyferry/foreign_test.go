@@ -19,7 +19,6 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/demo"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/modules"
@@ -143,7 +142,7 @@ func verifiedOffline(t *testing.T, d *testDemo, packageFile, receipt, half strin
 	t.Helper()
 	store := filepath.Join(t.TempDir(), "certs")
 	d.must(t, 0, "", "ident", "fetch-certs", "all", "--store", store, "--yes")
-	ids, err := get[node.Identities](t.Context(), api.NewSocketClient(d.Nodes[0].Socket), "/identity")
+	ids, err := api.GetIdentities.Call(t.Context(), api.NewSocketClient(d.Nodes[0].Socket), api.None{})
 	if err != nil || len(ids.Nodes) != 3 {
 		t.Fatalf("%v: %+v", err, ids)
 	}

@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/spf13/cobra"
 )
 
@@ -23,7 +22,7 @@ func certified(c node.Certificate) identity.Certified {
 
 // clusterViews are the nodes as devices, numbered by name.
 func (a *app) clusterViews(ctx context.Context) ([]identity.View, error) {
-	ids, err := get[node.Identities](ctx, a.client(), "/identity")
+	ids, err := api.GetIdentities.Call(ctx, a.client(), api.None{})
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +39,7 @@ func viewsOf(ids node.Identities) []identity.View {
 }
 
 func (a *app) clusterList(ctx context.Context, which string) (identListing, error) {
-	ids, err := get[node.Identities](ctx, a.client(), "/identity")
+	ids, err := api.GetIdentities.Call(ctx, a.client(), api.None{})
 	if err != nil {
 		return identListing{}, err
 	}
@@ -73,6 +72,8 @@ type edge struct {
 	Done     string `json:"done,omitempty"`
 	Problem  string `json:"problem,omitempty"`
 }
+
+func (e edge) ref() api.TrustRef { return api.TrustRef{Trusting: e.Trusting, Trusted: e.Trusted} }
 
 func (a *app) identTrust() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
@@ -112,7 +113,7 @@ running imports stop. Keys that were copied earlier stay.`,
 			}
 			question := "Pending packages will be refused for good:"
 			for _, e := range edges {
-				s, err := get[coverage.Severed](c.Context(), a.client(), trustPath(e))
+				s, err := api.GetTrust.Call(c.Context(), a.client(), e.ref())
 				if err != nil {
 					return err
 				}
@@ -125,10 +126,6 @@ running imports stop. Keys that were copied earlier stay.`,
 			return a.setEdges(c.Context(), edges, false)
 		},
 	})
-}
-
-func trustPath(e edge) string {
-	return "/identity/trust/" + segment(e.Trusting) + "/" + segment(e.Trusted)
 }
 
 // edges are the pairs of two lists. A node and itself are no pair; a list that holds nothing else is a mistake.
@@ -181,15 +178,14 @@ func (a *app) held(ctx context.Context, edges []edge) ([]edge, error) {
 
 // setEdges makes or removes edges one by one. One that fails stops no other, and each is reported.
 func (a *app) setEdges(ctx context.Context, edges []edge, trust bool) error {
-	method, done := http.MethodDelete, "no longer trusts"
-	var body any
+	op, done := api.RemoveTrust, "no longer trusts"
 	if trust {
-		method, done, body = http.MethodPut, "trusts", struct{}{}
+		op, done = api.AddTrust, "trusts"
 	}
 	failed := 0
 	for i := range edges {
 		e := &edges[i]
-		if err := a.client().Do(ctx, method, trustPath(*e), body, nil); err != nil {
+		if _, err := op.Call(ctx, a.client(), e.ref()); err != nil {
 			failed++
 			e.Problem = err.Error()
 			continue
@@ -238,20 +234,21 @@ func (a *app) fetchFromCluster(ctx context.Context, t *identTool, list string) e
 
 // chain is the identity certificate of a node and its owner's, as the daemon gives them.
 func (a *app) chain(ctx context.Context, name string) (pic, poc *x509.Certificate, err error) {
-	err = a.client().Send(ctx, http.MethodGet, "/identity/nodes/"+segment(name)+"/chain.pem", "", nil, func(r io.Reader) error {
-		b, err := io.ReadAll(io.LimitReader(r, 64<<10))
-		if err != nil {
-			return err
-		}
-		all, err := identity.DecodeChain(b)
-		if err != nil {
-			return err
-		}
-		if len(all) != 2 {
-			return fmt.Errorf("the daemon sent %d certificates instead of two", len(all))
-		}
-		pic, poc = all[0], all[1]
-		return nil
-	})
-	return pic, poc, err
+	f, err := api.DownloadNodeChain.Call(ctx, a.client(), api.NodeRef{Node: name})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, 64<<10))
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := identity.DecodeChain(b)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(all) != 2 {
+		return nil, nil, fmt.Errorf("the daemon sent %d certificates instead of two", len(all))
+	}
+	return all[0], all[1], nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/spf13/cobra"
 )
 
@@ -32,11 +33,11 @@ cannot create a token for the node's keys, name an existing one with --admin-tok
 		RunE: a.ident(f, needStore, func(ctx context.Context, t *identTool, args []string) error {
 			switch {
 			case t.module == nil && len(args) == 0:
-				q := map[string]any{"new_key": newKey}
-				if err := under.token(a, func(field, value string) { q[field] = value }); err != nil {
+				login, err := under.login(a)
+				if err != nil {
 					return err
 				}
-				return t.requestOfNode(ctx, q)
+				return t.requestOfNode(ctx, api.IdentityCSROptions{NewKey: newKey, AdminLogin: login})
 			case t.module == nil:
 				return errNoModule
 			case under.adminToken != "":
@@ -68,8 +69,8 @@ cannot create a token for the node's keys, name an existing one with --admin-tok
 }
 
 // requestOfNode keeps the request of this daemon's node.
-func (t *identTool) requestOfNode(ctx context.Context, q map[string]any) error {
-	answer, err := post[struct{ Request string }](ctx, t.client(), "/identity/request", q)
+func (t *identTool) requestOfNode(ctx context.Context, q api.IdentityCSROptions) error {
+	answer, err := api.CreateIdentityRequest.Call(ctx, t.client(), q)
 	if err != nil {
 		return err
 	}

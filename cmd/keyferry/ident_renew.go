@@ -1,6 +1,7 @@
 package main
 
 import (
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
 	"github.com/spf13/cobra"
 )
@@ -18,40 +19,26 @@ it is destroyed at the end.
 If the owner key is not on a node, run "keyferry ident gen-csr" on this node first (with
 --new-key for a new key), have the request signed, and give the certificate with --identity.`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			q := map[string]any{}
-			if newKey {
+		RunE: call(a, api.RenewIdentity, func(*cobra.Command, []string) (q api.RenewIdentityRequest, err error) {
+			if q.NewKey = newKey; newKey {
 				if err := a.confirm(f.yes, "This node gets a new identity key, and the current one is destroyed."); err != nil {
-					return err
+					return q, err
 				}
-				q["new_key"] = true
 			}
-			if file != "" {
-				text, err := chainText(file)
-				if err != nil {
-					return err
-				}
-				q["identity"] = text
-			}
-			ids, err := post[node.Identities](c.Context(), a.client(), "/identity/renew", q)
-			if err != nil {
-				return err
-			}
-			return a.printIdentities(ids)
-		},
+			q.Identity, err = chainText(file)
+			return q, err
+		}, identitiesTable),
 	}
 	c.Flags().StringVar(&file, "identity", "", "`file` with the new certificate, if the owner key is not on a node")
 	c.Flags().BoolVar(&newKey, "new-key", false, "also replace the identity key")
 	return a.dataFlag(c)
 }
 
-func (a *app) printIdentities(ids node.Identities) error {
-	return a.print(ids, func(row func(...any)) {
-		row("NODE", "CERTIFICATE", "UNTIL", "SHA-256")
-		for _, n := range ids.Nodes {
-			row(n.Node, n.Certificate.State, n.Certificate.NotAfter.UTC().Format("2006-01-02"), n.Certificate.Fingerprint)
-		}
-	})
+func identitiesTable(ids node.Identities, row func(...any)) {
+	row("NODE", "CERTIFICATE", "UNTIL", "SHA-256")
+	for _, n := range ids.Nodes {
+		row(n.Node, n.Certificate.State, n.Certificate.NotAfter.UTC().Format("2006-01-02"), n.Certificate.Fingerprint)
+	}
 }
 
 func (a *app) identReplaceOwner(f *identFlags) *cobra.Command {
@@ -70,24 +57,12 @@ identity key can be replaced. You cannot cancel, but you can run the command aga
 owner. Remove nodes that will never be back. The old owner key is destroyed if it is on a node.
 Import the new owner.pem in browsers and programs.`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			q := map[string]string{}
-			if file != "" {
-				text, err := chainText(file)
-				if err != nil {
-					return err
-				}
-				q["owner"] = text
+		RunE: call(a, api.ReplaceOwner, func(*cobra.Command, []string) (q api.ReplaceOwnerRequest, err error) {
+			if q.Owner, err = chainText(file); err != nil {
+				return q, err
 			}
-			if err := a.confirm(f.yes, "The owner of the cluster will be replaced, and all nodes get new certificates. This cannot be cancelled."); err != nil {
-				return err
-			}
-			ids, err := post[node.Identities](c.Context(), a.client(), "/identity/owner", q)
-			if err != nil {
-				return err
-			}
-			return a.printIdentities(ids)
-		},
+			return q, a.confirm(f.yes, "The owner of the cluster will be replaced, and all nodes get new certificates. This cannot be cancelled.")
+		}, identitiesTable),
 	}
 	c.Flags().StringVar(&file, "owner", "", "`file` with the certificate of the new owner, if its key is not on a node")
 	return a.dataFlag(c)

@@ -320,7 +320,7 @@ func renewedByCommand(t *testing.T, d *testDemo) {
 	}
 	here := func() node.NodeIdentity {
 		t.Helper()
-		ids, err := get[node.Identities](t.Context(), api.NewSocketClient(d.Nodes[1].Socket), "/identity")
+		ids, err := api.GetIdentities.Call(t.Context(), api.NewSocketClient(d.Nodes[1].Socket), api.None{})
 		if err != nil || len(ids.Nodes) != 3 {
 			t.Fatalf("%v: %+v", err, ids)
 		}

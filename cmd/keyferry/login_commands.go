@@ -4,33 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/spf13/cobra"
-)
-
-// What the daemon says of how somebody logs in; see webconf/apilogin.go.
-type (
-	sessionsOf struct {
-		Sessions []people.Session `json:"sessions"`
-		Silent   []string         `json:"silent"`
-	}
-	factorsOf struct {
-		Account string `json:"account"`
-		Factors []struct {
-			Factor  string    `json:"factor"`
-			ID      string    `json:"id"`
-			Name    string    `json:"name"`
-			Subject string    `json:"subject"`
-			Created time.Time `json:"created"`
-			Ends    time.Time `json:"ends"`
-		} `json:"factors"`
-		Locks []cluster.Lock `json:"locks"`
-	}
 )
 
 func (a *app) personSessions() *cobra.Command {
@@ -43,16 +22,16 @@ func (a *app) personSessions() *cobra.Command {
 on offline nodes, as soon as they are back.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			path := "/people/" + segment(args[0]) + "/sessions"
 			switch {
 			case all && id != "":
 				return errors.New("use either --end or --end-all")
 			case (id == "") != (on == ""):
 				return errors.New("--end needs --node, as the list shows them")
 			case all || id != "":
-				return a.client().Do(c.Context(), http.MethodPost, path+"/end", map[string]string{"id": id, "node": on}, nil)
+				_, err := api.EndSessions.Call(c.Context(), a.client(), api.EndSessionsRequest{PersonRef: personRef(args), Node: on, ID: id})
+				return err
 			}
-			r, err := get[sessionsOf](c.Context(), a.client(), path)
+			r, err := api.ListSessions.Call(c.Context(), a.client(), personRef(args))
 			if err != nil {
 				return err
 			}
@@ -80,7 +59,7 @@ func (a *app) personUnlock() *cobra.Command {
 		Long: `Unlock an account on all nodes. After ten wrong passwords in a row, a node refuses passwords for
 an hour. First ask the person whether the attempts were theirs: if not, somebody is guessing.`,
 		Args: cobra.ExactArgs(1),
-		RunE: a.tell(http.MethodPost, "/people/%s/unlock", nil),
+		RunE: call(a, api.UnlockPerson, fromArgs(personRef), nil),
 	}
 }
 
@@ -92,10 +71,10 @@ func (a *app) personCertificate() *cobra.Command {
 		Long: `Let a person log in with this TLS client certificate. Only this exact certificate is accepted,
 no matter who issued it. FILE can be PEM, DER or PKCS #7 (.p7b), without the private key.`,
 		Args: cobra.ExactArgs(2),
-		RunE: a.tell(http.MethodPost, "/people/%s/factors/certificate", func(_ *cobra.Command, args []string) (any, error) {
+		RunE: call(a, api.AddLoginCertificate, func(_ *cobra.Command, args []string) (api.AddLoginCertificateRequest, error) {
 			b, err := readCertificate(args[1])
-			return map[string]any{"name": name, "certificate": b}, err
-		}),
+			return api.AddLoginCertificateRequest{PersonRef: personRef(args), Label: name, Certificate: b}, err
+		}, nil),
 	}
 	c.Flags().StringVar(&name, "name", "", "name of the certificate in lists (default: its subject)")
 	return c
@@ -115,6 +94,21 @@ func readCertificate(path string) ([]byte, error) {
 	return b, err
 }
 
+// factorsOutput is the JSON of "keyferry people factors". It also has the empty fields that the API omits.
+type factorsOutput struct {
+	api.ListFactorsResponse
+	Factors []factorOutput `json:"factors"`
+}
+
+type factorOutput struct {
+	Factor  string    `json:"factor"`
+	ID      string    `json:"id"`
+	Name    string    `json:"name"`
+	Subject string    `json:"subject"`
+	Created time.Time `json:"created"`
+	Ends    time.Time `json:"ends"`
+}
+
 func (a *app) personFactors() *cobra.Command {
 	var factor, id string
 	c := a.dataFlag(&cobra.Command{
@@ -124,21 +118,25 @@ func (a *app) personFactors() *cobra.Command {
 the device. Without one-time passwords, the password alone is enough.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			path := "/people/" + segment(args[0]) + "/factors"
 			if id != "" && factor == "" {
 				return errors.New("--id needs --remove")
 			}
 			if factor != "" {
-				return a.client().Do(c.Context(), http.MethodPost, path+"/remove", map[string]string{"factor": factor, "id": id}, nil)
+				_, err := api.RemoveFactor.Call(c.Context(), a.client(), api.RemoveFactorRequest{PersonRef: personRef(args), Factor: factor, ID: id})
+				return err
 			}
-			r, err := get[factorsOf](c.Context(), a.client(), path)
+			r, err := api.ListFactors.Call(c.Context(), a.client(), personRef(args))
 			if err != nil {
 				return err
 			}
 			for _, l := range r.Locks {
 				fmt.Fprintf(a.err, "%s refuses passwords of %s until %s, after %d wrong ones\n", l.Node, r.Account, l.Until.UTC().Format("15:04:05 UTC"), l.Tries)
 			}
-			return a.print(r, func(row func(...any)) {
+			out := factorsOutput{r, make([]factorOutput, len(r.Factors))}
+			for i, f := range r.Factors {
+				out.Factors[i] = factorOutput(f)
+			}
+			return a.print(out, func(row func(...any)) {
 				row("FACTOR", "NAME", "SINCE", "EXPIRES", "ID")
 				for _, f := range r.Factors {
 					ends := "-"

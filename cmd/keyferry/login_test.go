@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 )
 
@@ -77,10 +78,10 @@ func TestLoginCommands(t *testing.T) {
 		t.Errorf("with the card: %d, asked for one: %v", status, asked)
 	}
 
-	var sessions sessionsOf
+	var sessions api.ListSessionsResponse
 	list := func() {
 		t.Helper()
-		sessions = sessionsOf{}
+		sessions = api.ListSessionsResponse{}
 		if err := json.Unmarshal([]byte(n.must("", "people", "sessions", "carol", "-o", "json")), &sessions); err != nil {
 			t.Fatal(err)
 		}

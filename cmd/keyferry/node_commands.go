@@ -2,10 +2,8 @@ package main
 
 import (
 	"cmp"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -13,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/spf13/cobra"
 )
@@ -35,12 +32,9 @@ create one there and name it with --admin-token. The command asks for its authen
 The command prints a one-time code for creating the first administrator in WebConf, and the
 fingerprint that the browser should show. After an interruption, run it again.`,
 		Args: cobra.NoArgs,
-		RunE: send(a, "/cluster/init", func(_ *cobra.Command, _ []string) (any, error) {
-			q := map[string]string{"name": name}
-			if err := under.read(a, q); err != nil {
-				return nil, err
-			}
-			return q, nil
+		RunE: call(a, api.InitCluster, func(*cobra.Command, []string) (api.InitClusterRequest, error) {
+			id, err := under.read(a)
+			return api.InitClusterRequest{Name: name, NewIdentity: id}, err
 		}, func(f node.Founded, row func(...any)) {
 			row("Cluster", f.Cluster)
 			row("WebConf", f.WebURL)
@@ -54,13 +48,6 @@ fingerprint that the browser should show. After an interruption, run it again.`,
 }
 
 func (a *app) firstCodeCommand() *cobra.Command {
-	type firstCode struct {
-		Code        string `json:"code"`
-		Fingerprint string `json:"fingerprint"`
-		WebConf     string `json:"webconf"`
-		For         string `json:"for"`
-		Proxy       bool   `json:"proxy,omitempty"`
-	}
 	return a.dataFlag(&cobra.Command{
 		Use:   "first-code",
 		Short: "Print a one-time code for setting up this node in a browser",
@@ -69,7 +56,7 @@ certificate that the browser should show. On a new node, the code lets you creat
 join one. If the cluster has no account yet, it lets you create the first administrator. It is
 valid for 24 hours and replaces the previous one.`,
 		Args: cobra.NoArgs,
-		RunE: send(a, "/first-code", nil, func(f firstCode, row func(...any)) {
+		RunE: call(a, api.CreateFirstCode, nil, func(f api.FirstCode, row func(...any)) {
 			row("WebConf", f.WebConf)
 			row("TLS fingerprint", f.Fingerprint)
 			if f.Proxy {
@@ -83,13 +70,6 @@ valid for 24 hours and replaces the previous one.`,
 			}
 		}),
 	})
-}
-
-// A membership is what a node says after it has joined.
-type membership struct {
-	Cluster string `json:"cluster"`
-	Node    string `json:"node"`
-	WebConf string `json:"webconf"`
 }
 
 // certifiedFlags name the certificates of a node whose owner key is elsewhere, and the token for its identity.
@@ -106,38 +86,36 @@ func (f *certifiedFlags) addToken(c *cobra.Command) {
 	c.Flags().StringVar(&f.adminToken, "admin-token", "", "use the existing `token` with this label or serial number for the node's identity")
 }
 
-// read puts the certificates, where there are any, into what the daemon is sent, and asks for the code of the token.
-func (f *certifiedFlags) read(a *app, q map[string]string) error {
-	for field, file := range map[string]string{"owner": f.owner, "identity": f.identity} {
-		if file == "" {
-			continue
-		}
-		text, err := chainText(file)
-		if err != nil {
-			return err
-		}
-		q[field] = text
+// read reads the certificates, if any are named, and asks for the code of the token.
+func (f *certifiedFlags) read(a *app) (id api.NewIdentity, err error) {
+	if id.Owner, err = chainText(f.owner); err != nil {
+		return id, err
 	}
-	return f.token(a, func(field, value string) { q[field] = value })
+	if id.Identity, err = chainText(f.identity); err != nil {
+		return id, err
+	}
+	id.AdminLogin, err = f.login(a)
+	return id, err
 }
 
-// token asks for the code of the token, where one is named.
-func (f *certifiedFlags) token(a *app, put func(field, value string)) error {
+// login asks for the code of the token, if one is named.
+func (f *certifiedFlags) login(a *app) (api.AdminLogin, error) {
 	if f.adminToken == "" {
-		return nil
+		return api.AdminLogin{}, nil
 	}
 	code, err := a.secrets("Authentication code of token " + f.adminToken)
 	if err != nil {
-		return err
+		return api.AdminLogin{}, err
 	}
-	put("admin_token", f.adminToken)
-	put("admin_code", base64.StdEncoding.EncodeToString(code[0]))
-	return nil
+	return api.AdminLogin{AdminToken: f.adminToken, AdminCode: code[0]}, nil
 }
 
 // chainText reads a file with a certificate and perhaps its owner's, in whatever form, and gives it in PEM: the daemon takes
-// text, and a private key by mistake goes nowhere.
+// text, and a private key by mistake goes nowhere. Without a file, the text is empty.
 func chainText(file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
 	chain, err := identity.ReadChain(file)
 	if err != nil {
 		return "", err
@@ -156,18 +134,17 @@ It prints the address, the fingerprint to compare, and the one-time code that th
 for. If the owner key of the cluster is not on one of its nodes, give the certificates that it
 issued with --owner and --identity (see "keyferry ident gen-csr").`,
 		Args: cobra.NoArgs,
-		RunE: send(a, "/cluster/join", func(_ *cobra.Command, _ []string) (any, error) {
-			q := map[string]string{"address": address, "fingerprint": fingerprint}
-			if err := under.read(a, q); err != nil {
-				return nil, err
+		RunE: call(a, api.JoinCluster, func(*cobra.Command, []string) (q api.JoinClusterRequest, err error) {
+			id, err := under.read(a)
+			if err != nil {
+				return q, err
 			}
 			code, err := a.secrets("One-time code")
 			if err != nil {
-				return nil, err
+				return q, err
 			}
-			q["code"] = string(code[0])
-			return q, nil
-		}, func(m membership, row func(...any)) {
+			return api.JoinClusterRequest{Address: address, Fingerprint: fingerprint, Code: string(code[0]), NewIdentity: id}, nil
+		}, func(m api.Membership, row func(...any)) {
 			row("Cluster", m.Cluster)
 			row("Node", m.Node)
 			row("WebConf", m.WebConf)
@@ -214,15 +191,11 @@ func (a *app) clusterCommand() *cobra.Command {
 		Short: "Create an invitation for a new node",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			q := map[string]any{"hours": hours, "node": ""}
+			q := api.InviteNodeRequest{Hours: float64(hours)}
 			if len(args) == 1 {
-				q["node"] = args[0]
+				q.Node = args[0]
 			}
-			i, err := post[invited](c.Context(), a.client(), "/cluster/invitations", q)
-			if err != nil {
-				return err
-			}
-			return a.showInvitation(i)
+			return a.showInvitation(api.InviteNode.Call(c.Context(), a.client(), q))
 		},
 	}
 	invite.Flags().IntVar(&hours, "hours", 1, "how many `hours` the invitation is valid")
@@ -230,14 +203,11 @@ func (a *app) clusterCommand() *cobra.Command {
 	return c
 }
 
-// An invited answer is an invitation, which may wait for others.
-type invited struct {
-	node.Invitation
-	Waits string `json:"waits,omitempty"`
-}
-
-func (a *app) showInvitation(i invited) error {
-	err := a.print(i, func(row func(...any)) {
+func (a *app) showInvitation(i api.Invitation, err error) error {
+	if err != nil {
+		return err
+	}
+	err = a.print(i, func(row func(...any)) {
 		row("Run on the new node", i.Command())
 		if i.Certified {
 			row("First", "run \"keyferry ident gen-csr\" on it and have the owner sign the request, because no node with the owner key is online")
@@ -270,11 +240,8 @@ policy of each slot.`,
 			if err := a.confirm(yes, fmt.Sprintf("%s will be removed from the cluster.", args[0])); err != nil {
 				return err
 			}
-			i, err := post[invited](c.Context(), a.client(), "/cluster/nodes/"+segment(args[0])+"/replace", map[string]bool{"give_up": giveUp})
-			if err != nil {
-				return err
-			}
-			return a.showInvitation(i)
+			q := api.ReplaceNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, GiveUp: giveUp}
+			return a.showInvitation(api.ReplaceNode.Call(c.Context(), a.client(), q))
 		},
 	})
 	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share codes of its tokens: the keys in them are lost")
@@ -291,7 +258,7 @@ tokens whose codes custodians share, and applications that run only there. This 
 node's last report.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			l, err := get[nodeLosses](c.Context(), a.client(), "/cluster/nodes/"+segment(args[0])+"/losses")
+			l, err := api.GetNodeLosses.Call(c.Context(), a.client(), api.NodeRef{Node: args[0]})
 			if err != nil {
 				return err
 			}
@@ -334,13 +301,13 @@ nodes before you switch it off, so that the other can continue alone. The node k
 and people can work on it.`,
 		Example: "  keyferry cluster vote node2 off",
 		Args:    cobra.ExactArgs(2),
-		RunE: a.tell(http.MethodPut, "/cluster/nodes/%s/vote", func(_ *cobra.Command, args []string) (any, error) {
+		RunE: call(a, api.SetVote, func(_ *cobra.Command, args []string) (q api.SetVoteRequest, err error) {
 			may, known := map[string]bool{"on": true, "off": false}[args[1]]
 			if !known {
-				return nil, fmt.Errorf("the vote must be on or off, not %q", args[1])
+				return q, fmt.Errorf("the vote must be on or off, not %q", args[1])
 			}
-			return map[string]bool{"may": may}, nil
-		}),
+			return api.SetVoteRequest{NodeRef: api.NodeRef{Node: args[0]}, May: &may}, nil
+		}, nil),
 	}
 }
 
@@ -365,21 +332,17 @@ Packages from it and for it, and all open invitations, are withdrawn. All API to
 "keyferry cluster stolen" lists the keys that it had, until you have dealt with them. This cannot be undone.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			path := "/cluster/nodes/" + segment(args[0])
 			if l := a.lossesBefore(c.Context(), args[0]); len(l.BackedUp) > 0 {
 				fmt.Fprintf(a.err, "Only %s holds %s.\n", l.Node, count(len(l.BackedUp), "key"))
 				printFallbacks(a.err, l.BackedUp)
 			}
-			switch {
-			case stolen:
+			if stolen {
 				if err := a.confirm(yes, fmt.Sprintf("%s will be declared stolen. Its HSM can never join again.", args[0])); err != nil {
 					return err
 				}
-				path += "?stolen=true"
-			case giveUp:
-				path += "?give_up=true"
 			}
-			return a.client().Do(c.Context(), http.MethodDelete, path, nil, nil)
+			_, err := api.RemoveNode.Call(c.Context(), a.client(), api.RemoveNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Stolen: stolen, GiveUp: giveUp})
+			return err
 		},
 	}
 	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share codes of its tokens: the keys in them are lost")
@@ -402,9 +365,10 @@ list shows both names. To declare a node stolen, run "keyferry cluster remove NO
 			case settle == "" && key != "":
 				return errors.New("--key needs --settle RECORD, which names the stolen node")
 			case settle != "":
-				return a.client().Do(c.Context(), http.MethodPost, "/cluster/stolen", map[string]string{"record": settle, "key": key}, nil)
+				_, err := api.SettleTheft.Call(c.Context(), a.client(), api.SettleTheftRequest{Record: settle, Key: key})
+				return err
 			}
-			list, err := get[[]coverage.Theft](c.Context(), a.client(), "/cluster/stolen")
+			list, err := api.ListThefts.Call(c.Context(), a.client(), api.None{})
 			return a.show(list, err, func(row func(...any)) {
 				row("NODE", "STOLEN", "SLOT", "KEY", "TYPE", "ALSO ON", "DEALT WITH", "NAME", "RECORD")
 				for _, t := range list {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/spf13/cobra"
 )
@@ -16,10 +17,7 @@ func (a *app) notificationsCommand() *cobra.Command {
 		Long: `Show the recipients of all nodes with their last delivery, failures and next attempt, and the
 notifications that are open. More in docs/guides/notifications.md.`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			o, err := get[notify.Overview](c.Context(), a.client(), "/notifications")
-			return a.show(o, err, func(row func(...any)) { notificationsTable(o, row) })
-		},
+		RunE: call(a, api.GetNotifications, nil, notificationsTable),
 	})
 	c.AddCommand(a.notificationsTest())
 	return c
@@ -80,13 +78,11 @@ The exit status is 0 only if every recipient has accepted the message.`,
 		Example: "  keyferry notifications test\n  keyferry notifications test on-call",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			var q struct {
-				Recipient string `json:"recipient"`
-			}
+			var q api.TestNotificationsRequest
 			if len(args) == 1 {
 				q.Recipient = args[0]
 			}
-			results, err := post[[]notify.TestResult](c.Context(), a.client(), "/notifications/test", q)
+			results, err := api.TestNotifications.Call(c.Context(), a.client(), q)
 			if err := a.show(results, err, func(row func(...any)) {
 				row("RECIPIENT", "FROM", "RESULT")
 				for _, r := range results {

@@ -3,10 +3,10 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/spf13/cobra"
 )
@@ -26,16 +26,19 @@ func (a *app) peopleCommand() *cobra.Command {
 
 crypto-officer and crypto-user can be limited to some slots: crypto-user=payments,tls`,
 		Args: cobra.NoArgs,
-		RunE: list(a, at("/people"), peopleTable),
+		RunE: call(a, api.ListPeople, nil, peopleTable),
 	})
 	c.AddCommand(
-		a.dataFlag(&cobra.Command{Use: "list", Short: "List people and their roles", Args: cobra.NoArgs, RunE: list(a, at("/people"), peopleTable)}),
+		a.dataFlag(&cobra.Command{Use: "list", Short: "List people and their roles", Args: cobra.NoArgs, RunE: call(a, api.ListPeople, nil, peopleTable)}),
 		a.personAdd(), a.personRoles(),
-		a.personSet("disable", "Disable an account, and end its sessions", map[string]any{"disabled": true}),
-		a.personSet("enable", "Enable an account again", map[string]any{"disabled": false}),
+		a.personSet("disable", "Disable an account, and end its sessions", true),
+		a.personSet("enable", "Enable an account again", false),
 		a.personPassword(), a.personChangePassword(), a.personRemove(), a.personSessions(), a.personUnlock(), a.personFactors(), a.personCertificate())
 	return c
 }
+
+// personRef returns the account that the first argument names.
+func personRef(args []string) api.PersonRef { return api.PersonRef{Name: args[0]} }
 
 func peopleTable(list []people.Person, row func(...any)) {
 	row("ACCOUNT", "NAME", "ROLES", "STATE", "LOGIN WITH", "LAST LOGIN")
@@ -90,14 +93,7 @@ func parseRoles(texts []string) ([]cluster.RoleGrant, error) {
 	return roles, nil
 }
 
-// withPassword is a person with a temporary password.
-type withPassword struct {
-	people.Person
-	Password string `json:"temporary_password"`
-	Waits    string `json:"waits,omitempty"`
-}
-
-func (a *app) showPassword(p withPassword, err error) error {
+func (a *app) showPassword(p api.TemporaryPassword, err error) error {
 	if err != nil {
 		return err
 	}
@@ -114,7 +110,7 @@ func (a *app) showPassword(p withPassword, err error) error {
 
 func (a *app) personAdd() *cobra.Command {
 	var roles []string
-	var n people.NewPerson
+	var n api.AddPersonRequest
 	c := &cobra.Command{
 		Use:   "add NAME --role ROLE",
 		Short: "Create an account, and print its temporary password",
@@ -124,7 +120,7 @@ func (a *app) personAdd() *cobra.Command {
 			if n.Roles, err = parseRoles(roles); err != nil {
 				return err
 			}
-			return a.showPassword(post[withPassword](c.Context(), a.client(), "/people", n))
+			return a.showPassword(api.AddPerson.Call(c.Context(), a.client(), n))
 		},
 	}
 	c.Flags().StringVar(&n.FullName, "full-name", "", "the person's `name`")
@@ -139,22 +135,24 @@ func (a *app) personRoles() *cobra.Command {
 		Use:   "roles NAME --role ROLE",
 		Short: "Set the roles of a person",
 		Args:  cobra.ExactArgs(1),
-		RunE: a.tell(http.MethodPut, "/people/%s", func(*cobra.Command, []string) (any, error) {
+		RunE: call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
 			if none == (len(roles) > 0) {
-				return nil, errors.New("give --role for each role that the person should have, or --none")
+				return q, errors.New("give --role for each role that the person should have, or --none")
 			}
 			list, err := parseRoles(roles)
-			return map[string]any{"roles": list}, err
-		}),
+			return api.ChangePersonRequest{PersonRef: personRef(args), Roles: &list}, err
+		}, nil),
 	}
 	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
 	c.Flags().BoolVar(&none, "none", false, "remove all roles")
 	return c
 }
 
-func (a *app) personSet(name, short string, body map[string]any) *cobra.Command {
+func (a *app) personSet(name, short string, disabled bool) *cobra.Command {
 	return &cobra.Command{Use: name + " NAME", Short: short, Args: cobra.ExactArgs(1),
-		RunE: a.tell(http.MethodPut, "/people/%s", func(*cobra.Command, []string) (any, error) { return body, nil })}
+		RunE: call(a, api.ChangePerson, fromArgs(func(args []string) api.ChangePersonRequest {
+			return api.ChangePersonRequest{PersonRef: personRef(args), Disabled: &disabled}
+		}), nil)}
 }
 
 func (a *app) personPassword() *cobra.Command {
@@ -165,7 +163,7 @@ func (a *app) personPassword() *cobra.Command {
 temporary one can only be used to choose a new password.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.showPassword(post[withPassword](c.Context(), a.client(), "/people/"+segment(args[0])+"/password", struct{}{}))
+			return a.showPassword(api.ResetPassword.Call(c.Context(), a.client(), personRef(args)))
 		},
 	})
 }
@@ -175,6 +173,6 @@ func (a *app) personRemove() *cobra.Command {
 		Use:   "remove NAME",
 		Short: "Remove an account; its name stays in the audit log",
 		Args:  cobra.ExactArgs(1),
-		RunE:  a.tell(http.MethodDelete, "/people/%s", nil),
+		RunE:  call(a, api.RemovePerson, fromArgs(personRef), nil),
 	}
 }

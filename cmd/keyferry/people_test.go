@@ -35,7 +35,7 @@ func (d *testDemo) says(t *testing.T, i int, words string, in string, args ...st
 // peopleByCommand goes through people, policies and approvals as somebody at a console does. anna, bert and cleo
 // have passwords of their own from the power cut.
 func peopleByCommand(t *testing.T, d *testDemo) {
-	zoe := asJSON[withPassword](t, d, 0, "people", "add", "zoe", "--full-name", "Zoë", "--role", "crypto-user=demo-ca,demo-auto")
+	zoe := asJSON[api.TemporaryPassword](t, d, 0, "people", "add", "zoe", "--full-name", "Zoë", "--role", "crypto-user=demo-ca,demo-auto")
 	if zoe.FullName != "Zoë" || len(zoe.Password) != 20 || len(zoe.Roles) != 1 || len(zoe.Roles[0].Slots) != 2 {
 		t.Errorf("added: %+v", zoe.Person)
 	}
@@ -43,7 +43,7 @@ func peopleByCommand(t *testing.T, d *testDemo) {
 	d.says(t, 1, "must be one of", "", "people", "roles", "zoe", "--role", "king")
 	d.must(t, 1, "", "people", "roles", "zoe", "--role", "auditor")
 	d.must(t, 1, "", "people", "disable", "zoe")
-	if again := asJSON[withPassword](t, d, 1, "people", "password", "zoe"); again.Password == zoe.Password || !again.Disabled || rolesText(again.Roles) != "auditor" {
+	if again := asJSON[api.TemporaryPassword](t, d, 1, "people", "password", "zoe"); again.Password == zoe.Password || !again.Disabled || rolesText(again.Roles) != "auditor" {
 		t.Errorf("changed: %+v", again.Person)
 	}
 	d.settle(t, "node1 knows that zoe is disabled", func() bool { return strings.Contains(d.must(t, 0, "", "people"), "disabled") })
@@ -97,7 +97,7 @@ func settingsByCommand(t *testing.T, d *testDemo) {
 	d.says(t, 0, "cannot be printed", "", "cluster", "set", "notice", "two\nlines")
 	d.says(t, 0, "too long", "", "cluster", "set", "notice", strings.Repeat("x", 5000))
 
-	if _, err := post[settings.View](t.Context(), api.NewSocketClient(d.Nodes[0].Socket), "/cluster/settings/lease", struct{}{}); err != nil {
+	if _, err := api.TakeSettingsLease.Call(t.Context(), api.NewSocketClient(d.Nodes[0].Socket), api.TakeSettingsLeaseRequest{}); err != nil {
 		t.Fatal(err)
 	}
 	d.settle(t, "node2 sees who changes the settings", func() bool { return strings.Contains(d.must(t, 1, "", "cluster", "settings"), "on node1") })

@@ -5,12 +5,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -34,7 +33,7 @@ WebConf on this node and agree on the page "Recover from a lost majority". More 
 docs/guides/lost-quorum.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			left, err := get[recovery.Remains](c.Context(), a.client(), "/cluster/recover")
+			left, err := api.GetRemains.Call(c.Context(), a.client(), api.None{})
 			if err != nil {
 				return err
 			}
@@ -51,7 +50,7 @@ docs/guides/lost-quorum.md.`,
 			if err != nil {
 				return err
 			}
-			made, err := post[cluster.Forced](c.Context(), a.client(), "/cluster/recover", map[string]any{"sentence": sentence, "behind": behind})
+			made, err := api.ForceRecovery.Call(c.Context(), a.client(), api.ForceRecoveryRequest{Sentence: sentence, Behind: behind})
 			return a.show(made, err, func(row func(...any)) {
 				row("Continues", made.Node)
 				for _, l := range made.Left {
@@ -75,7 +74,7 @@ the cluster at its next start, but keeps its tokens and their codes. Then restar
 join with a new invitation: "keyferry join".`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := a.client().Do(c.Context(), http.MethodPost, "/cluster/leave", nil, nil); err != nil {
+			if _, err := api.LeaveCluster.Call(c.Context(), a.client(), api.None{}); err != nil {
 				return err
 			}
 			fmt.Fprintln(a.out, "Now restart the daemon. Then the node can join with an invitation.")
@@ -92,7 +91,7 @@ func (a *app) clusterStay() *cobra.Command {
 was left behind: they then continue together. Remove the node that was forced, with "keyferry
 cluster remove". What was changed there since then is lost.`,
 		Args: cobra.NoArgs,
-		RunE: a.tell(http.MethodPost, "/cluster/stay", nil),
+		RunE: call(a, api.StayInCluster, nil, nil),
 	}
 }
 

@@ -2,10 +2,10 @@ package main
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/settings"
 	"github.com/spf13/cobra"
 )
@@ -15,7 +15,7 @@ func (a *app) clusterSettings() *cobra.Command {
 		Use:   "settings",
 		Short: "Show the settings of the cluster, and who is changing them",
 		Args:  cobra.NoArgs,
-		RunE:  list(a, at("/cluster/settings"), settingsTable),
+		RunE:  call(a, api.GetSettings, nil, settingsTable),
 	})
 }
 
@@ -65,8 +65,7 @@ saved. They are informed, and the audit log records it.`,
 				}
 				values[args[i]] = args[i+1]
 			}
-			var v settings.View
-			err := a.client().Do(c.Context(), http.MethodPut, "/cluster/settings", map[string]any{"values": values, "take_over": over}, &v)
+			v, err := api.ChangeSettings.Call(c.Context(), a.client(), api.ChangeSettingsRequest{Values: values, TakeOver: over})
 			return a.show(v, err, func(row func(...any)) { settingsTable(v, row) })
 		},
 	}

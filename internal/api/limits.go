@@ -27,4 +27,10 @@ const (
 
 	// MaxPage is the most items that one page of a list has.
 	MaxPage = 1000
+
+	// MaxInvitationHours is the longest that an invitation is valid. Package cluster enforces the same limit.
+	MaxInvitationHours = 24
+
+	// ReplacementTime is how long the replacement of a node has to join. It may have to be installed first.
+	ReplacementTime = MaxInvitationHours * time.Hour
 )

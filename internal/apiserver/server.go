@@ -66,7 +66,8 @@ func allRoutes() []route {
 		tokenRoutes(),
 
 		// Nodes and people.
-		statusRoutes(),
+		statusRoutes(), setupRoutes(), clusterRoutes(), settingsRoutes(), identityRoutes(),
+		peopleRoutes(), approvalRoutes(), auditRoutes(), notificationRoutes(),
 
 		// Slots and their codes.
 		hsmRoutes(), slotRoutes(), codeRoutes(), custodyRoutes(), applicationRoutes(), signingClientRoutes(),

@@ -2,7 +2,6 @@ package demo
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node"
@@ -19,22 +18,22 @@ func (c client) status(ctx context.Context) (api.Status, error) {
 }
 
 func (c client) initCluster(ctx context.Context, name string) error {
-	return c.api.Do(ctx, http.MethodPost, "/cluster/init", map[string]string{"name": name}, nil)
+	_, err := api.InitCluster.Call(ctx, c.api, api.InitClusterRequest{Name: name})
+	return err
 }
 
 func (c client) invite(ctx context.Context, name string) (node.Invitation, error) {
-	var resp node.Invitation
-	err := c.api.Do(ctx, http.MethodPost, "/cluster/invitations", map[string]any{"node": name, "hours": 1}, &resp)
-	return resp, err
+	resp, err := api.InviteNode.Call(ctx, c.api, api.InviteNodeRequest{Node: name, Hours: 1})
+	return resp.Invitation, err
 }
 
 func (c client) join(ctx context.Context, i node.Invitation) error {
-	return c.api.Do(ctx, http.MethodPost, "/cluster/join", map[string]string{"address": i.Address, "fingerprint": i.Fingerprint, "code": i.Code}, nil)
+	_, err := api.JoinCluster.Call(ctx, c.api, api.JoinClusterRequest{Address: i.Address, Fingerprint: i.Fingerprint, Code: i.Code})
+	return err
 }
 
 func (c client) firstCode(ctx context.Context) (string, error) {
-	var resp struct{ Code string }
-	err := c.api.Do(ctx, http.MethodPost, "/first-code", struct{}{}, &resp)
+	resp, err := api.CreateFirstCode.Call(ctx, c.api, api.None{})
 	return resp.Code, err
 }
 

@@ -65,6 +65,25 @@ func (a *Accounts) Person(name string) (Person, error) {
 	return personOf(account, lastLogins(s)[name]), nil
 }
 
+// Account returns an account with its credentials.
+func (a *Accounts) Account(name string) (cluster.Account, error) {
+	account, ok := a.h.State().Accounts[name]
+	if !ok {
+		return account, &cluster.Error{Code: cluster.NotFound, Message: "there is no such account"}
+	}
+	return account, nil
+}
+
+// Other is Account for somebody who manages the login methods of others. It refuses the actor's own
+// account, because people must enter their password to change that.
+func (a *Accounts) Other(actor cluster.Actor, name string) (cluster.Account, error) {
+	account, err := a.Account(name)
+	if err == nil && name == actor.Name {
+		err = &cluster.Error{Code: cluster.Conflict, Message: `this is your own account: change its login methods on the page "Your account"`}
+	}
+	return account, err
+}
+
 func personOf(a cluster.Account, seen time.Time) Person {
 	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange, Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
 	if p.Roles == nil {

@@ -1,0 +1,53 @@
+package api
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/audit"
+)
+
+// ListAuditEntries returns entries of the audit log, the newest first. If there are more, the Link
+// header has the address of the next page.
+var ListAuditEntries = declare[[]cluster.Entry](Spec{
+	Name: "ListAuditEntries", Summary: "List entries of the audit log",
+	Method: get, Path: "/audit", May: cluster.MayView, Reach: Network,
+}, ListAuditEntriesRequest{Limit: 20, AuditFilter: AuditFilter{Result: cluster.Refused}})
+
+// ListAuditEntriesRequest is the request of ListAuditEntries.
+type ListAuditEntriesRequest struct {
+	Limit  uint64 `query:"limit" json:"-"`  // The most entries to return, from 1 to 1000. The default is 100.
+	Before uint64 `query:"before" json:"-"` // Only entries with a lower sequence number.
+	AuditFilter
+}
+
+// An AuditFilter selects the entries that match all of its fields.
+type AuditFilter struct {
+	Text   string `query:"text" json:"-"`   // Only entries that contain this text, in upper or lower case.
+	Who    string `query:"who" json:"-"`    // Only entries by the person or node with this name, or the API token with this ID.
+	Node   string `query:"node" json:"-"`   // Only entries of this node.
+	Act    string `query:"act" json:"-"`    // Only this action, such as slot.activate.
+	Result string `query:"result" json:"-"` // Only this result: started, done, refused or failed.
+	Alerts string `query:"alerts" json:"-"` // With any value, such as 1: only security alerts.
+	Since  string `query:"since" json:"-"`  // Only since this RFC 3339 time, or this day in UTC, such as 2026-03-01.
+	Until  string `query:"until" json:"-"`  // Only until this RFC 3339 time, or the end of this day in UTC.
+}
+
+// GetAuditStatus returns how far this node has checked the audit log, and how far each node has signed it.
+var GetAuditStatus = declare[audit.AuditStatus](Spec{
+	Name: "GetAuditStatus", Summary: "Get the status of the audit log",
+	Method: get, Path: "/audit/status", May: cluster.MayView, Reach: Network,
+}, None{})
+
+// ExportAudit returns the audit log as JSON lines, with the signatures of the nodes. The export is
+// recorded in the log. Check the file with "keyferry audit verify", which also detects one that was cut off.
+var ExportAudit = declare[File](Spec{
+	Name: "ExportAudit", Summary: "Export the audit log",
+	Method: post, Path: "/audit/export", May: cluster.MayExportAudit, Reach: Network, Produces: "application/jsonl",
+}, ExportAuditRequest{Since: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)})
+
+// ExportAuditRequest is the request of ExportAudit.
+type ExportAuditRequest struct {
+	Since time.Time `json:"since,omitzero"` // The time of the first entry. The default is the oldest that is kept.
+	Until time.Time `json:"until,omitzero"` // The time of the last entry. The default is the newest.
+}

@@ -1,0 +1,150 @@
+package api
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/recovery"
+)
+
+// InviteNode creates a one-time code with which one new node can join the cluster.
+var InviteNode = declare[Invitation](Spec{
+	Name: "InviteNode", Summary: "Invite a new node",
+	Method: post, Path: "/cluster/invitations", May: cluster.MayManageNodes, Reach: Network,
+}, InviteNodeRequest{Node: "node3", Hours: 1})
+
+// InviteNodeRequest is the request of InviteNode.
+type InviteNodeRequest struct {
+	Node  string  `json:"node,omitzero"` // The name that the new node must have. By default any name is accepted.
+	Hours float64 `json:"hours"`         // How long the invitation is valid: from one second to 24 hours.
+}
+
+// An Invitation has what a new node needs to join. Its code is shown only once.
+type Invitation struct {
+	node.Invitation
+	Pending
+}
+
+// SetVote allows or denies a node a vote. A node without one keeps its keys and serves requests,
+// but the cluster does not wait for it.
+var SetVote = declare[None](Spec{
+	Name: "SetVote", Summary: "Allow or deny a node a vote",
+	Method: put, Path: "/cluster/nodes/:node/vote", May: cluster.MayManageNodes, Reach: Network,
+}, SetVoteRequest{NodeRef: exampleNode, May: new(false)})
+
+// SetVoteRequest is the request of SetVote.
+type SetVoteRequest struct {
+	NodeRef
+	May *bool `json:"may"` // Whether the node may have a vote.
+}
+
+// CompareNodes checks that all nodes have the same data. Each node computes a hash of it at the
+// same log entry. Nodes that are offline are listed with an error, and are not compared.
+var CompareNodes = declare[node.Agreement](Spec{
+	Name: "CompareNodes", Summary: "Compare the data of all nodes",
+	Method: get, Path: "/cluster/agreement", May: cluster.MayView, Reach: Network,
+}, None{})
+
+// GetNodeLosses returns what is lost if a node is removed or its HSM is destroyed, according to the
+// node's last report. For an unknown name, member is false.
+var GetNodeLosses = declare[NodeLosses](Spec{
+	Name: "GetNodeLosses", Summary: "Get what is lost with a node",
+	Method: get, Path: "/cluster/nodes/:node/losses", May: cluster.MayView, Reach: Network,
+}, exampleNode)
+
+// NodeLosses is the response of GetNodeLosses.
+type NodeLosses struct {
+	coverage.Losses
+	BackedUp []backedup.Fallback `json:"backed_up,omitempty"` // The keys that only this node has, and what can restore each.
+}
+
+// RemoveNode removes another node from the cluster. Its HSM is not changed. Keys that only it has are
+// then missing in the cluster: see GetNodeLosses.
+var RemoveNode = declare[None](Spec{
+	Name: "RemoveNode", Summary: "Remove a node, or declare it stolen",
+	Method: del, Path: "/cluster/nodes/:node", May: cluster.MayManageNodes, Reach: Network,
+}, RemoveNodeRequest{NodeRef: exampleNode})
+
+// RemoveNodeRequest is the request of RemoveNode.
+type RemoveNodeRequest struct {
+	NodeRef
+	// The node is compromised. Its identity keys and tokens can never join again, and its packages
+	// and all open invitations are withdrawn. This cannot be undone.
+	Stolen bool `query:"stolen" json:"-"`
+	// Remove it even if custodians share codes of its tokens. The keys in those tokens are lost.
+	GiveUp bool `query:"give_up" json:"-"`
+}
+
+// ReplaceNode removes a broken node, which must be offline, and invites a new machine with the same
+// name. The invitation is valid for 24 hours.
+var ReplaceNode = declare[Invitation](Spec{
+	Name: "ReplaceNode", Summary: "Replace a broken node",
+	Method: post, Path: "/cluster/nodes/:node/replace", May: cluster.MayManageNodes, Reach: Network,
+}, ReplaceNodeRequest{NodeRef: exampleNode})
+
+// ReplaceNodeRequest is the request of ReplaceNode.
+type ReplaceNodeRequest struct {
+	NodeRef
+	// Remove it even if custodians share codes of its tokens. The keys in those tokens are lost.
+	GiveUp bool `json:"give_up,omitzero"`
+}
+
+// GetTheft returns what would be compromised if a node were stolen. It changes nothing.
+var GetTheft = declare[coverage.Theft](Spec{
+	Name: "GetTheft", Summary: "Get what a theft of a node would compromise",
+	Method: get, Path: "/cluster/nodes/:node/theft", May: cluster.MayView, Reach: Network,
+}, exampleNode)
+
+// ListThefts returns the nodes that were declared stolen, the latest first, with the keys that they held.
+var ListThefts = declare[[]coverage.Theft](Spec{
+	Name: "ListThefts", Summary: "List stolen nodes and their keys",
+	Method: get, Path: "/cluster/stolen", May: cluster.MayView, Reach: Network,
+}, None{})
+
+// SettleTheft records that keys of a stolen node were replaced or revoked, or are no longer needed.
+var SettleTheft = declare[None](Spec{
+	Name: "SettleTheft", Summary: "Mark keys of a stolen node as resolved",
+	Method: post, Path: "/cluster/stolen", May: cluster.MayManageNodes, Reach: Network,
+}, SettleTheftRequest{Record: "k7m2q4xw6b3d5hzat2v7c4nr6e"})
+
+// SettleTheftRequest is the request of SettleTheft.
+type SettleTheftRequest struct {
+	Record string `json:"record"`       // The record of the theft, from ListThefts.
+	Key    string `json:"key,omitzero"` // The name of one key, from ListThefts. The default is all keys.
+}
+
+// GetRemains returns what is left of a cluster that has lost its majority: how current the data of
+// each node is, which keys are not on this node, and the sentence that ForceRecovery needs.
+var GetRemains = declare[recovery.Remains](Spec{
+	Name: "GetRemains", Summary: "Get what is left after the loss of the majority",
+	Method: get, Path: "/cluster/recover", May: cluster.MayView, Reach: Network,
+}, None{})
+
+// ForceRecovery makes this node continue alone after a permanent loss of the majority. The other
+// nodes are left behind and have to join again. Make sure that they are off, or there may be two
+// clusters. If a policy applies to removing nodes, people must first agree in this node's console.
+var ForceRecovery = declare[cluster.Forced](Spec{
+	Name: "ForceRecovery", Summary: "Continue with this node alone",
+	Method: post, Path: "/cluster/recover", May: cluster.MayManageNodes, Reach: Network,
+}, ForceRecoveryRequest{Sentence: "FORCE NODE1 TO RULE WITHOUT NODE2"})
+
+// ForceRecoveryRequest is the request of ForceRecovery.
+type ForceRecoveryRequest struct {
+	Sentence string `json:"sentence"`        // The sentence from GetRemains, as a confirmation.
+	Behind   bool   `json:"behind,omitzero"` // Continue even if a node that is online has newer data, which may be lost.
+}
+
+// LeaveCluster prepares this node, which was removed or left behind, to join again. It forgets the
+// cluster at its next start, but keeps its tokens and their codes.
+var LeaveCluster = declare[None](Spec{
+	Name: "LeaveCluster", Summary: "Prepare a removed node to join again",
+	Method: post, Path: "/cluster/leave", May: cluster.MayManageNodes, Always: true, Lenient: true,
+}, None{})
+
+// StayInCluster lets this node, which was left behind, continue with the others that were. Call it on
+// each of them if the wrong node was forced to continue.
+var StayInCluster = declare[None](Spec{
+	Name: "StayInCluster", Summary: "Continue with the nodes that were left behind",
+	Method: post, Path: "/cluster/stay", May: cluster.MayManageNodes, Always: true, Lenient: true,
+}, None{})

@@ -1,0 +1,50 @@
+package apiserver
+
+import (
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/approvals"
+)
+
+func approvalRoutes() []route {
+	return []route{
+		handle(api.ListApprovals, listApprovals),
+		handle(api.GetApproval, getApproval),
+		handle(api.WithdrawApproval, withdrawApproval),
+		handle(api.ListPolicies, listPolicies),
+		handle(api.SetPolicy, setPolicy),
+		handle(api.RemovePolicy, removePolicy),
+	}
+}
+
+func listApprovals(c *call, p api.Page) ([]approvals.View, error) {
+	return paginate(c, p, c.m.Approvals.List(c.actor), func(v approvals.View) string { return v.ID })
+}
+
+func getApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
+	return c.m.Approvals.Get(c.actor, q.ID)
+}
+
+func withdrawApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
+	if err := c.m.Approvals.Withdraw(c.ctx, c.actor, q.ID); err != nil {
+		return approvals.View{}, err
+	}
+	return getApproval(c, q)
+}
+
+func listPolicies(c *call, _ api.None) ([]approvals.PolicyView, error) {
+	return c.m.Approvals.Policies(), nil
+}
+
+func setPolicy(c *call, q api.SetPolicyRequest) ([]approvals.PolicyView, error) {
+	policy := &cluster.SetPolicy{Act: q.Act, Needs: q.Needs, Role: q.Role, Replaces: q.Version, Signed: c.m.State().Policies[q.Act].Signed}
+	setIfGiven(&policy.Signed, q.Signed)
+	if err := c.m.Approvals.PutPolicy(c.ctx, c.actor, policy); err != nil {
+		return nil, err
+	}
+	return c.m.Approvals.Policies(), nil
+}
+
+func removePolicy(c *call, q api.PolicyRef) (api.None, error) {
+	return api.None{}, c.m.Approvals.RemovePolicy(c.ctx, c.actor, q.Act, nil)
+}

@@ -1,0 +1,52 @@
+package apiserver
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/auditlog"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node/audit"
+)
+
+func auditRoutes() []route {
+	return []route{
+		handle(api.ListAuditEntries, listAuditEntries),
+		handle(api.GetAuditStatus, getAuditStatus),
+		handleFile(api.ExportAudit, exportAudit),
+	}
+}
+
+const defaultAuditEntries = 100
+
+func listAuditEntries(c *call, q api.ListAuditEntriesRequest) ([]cluster.Entry, error) {
+	if q.Limit == 0 && c.http.QueryParam("limit") != "" { // an explicit 0 is not the default
+		return nil, httperr.Invalid("limit must be a number from 1 to %d", api.MaxPage)
+	}
+	limit := int(min(cmp.Or(q.Limit, defaultAuditEntries), api.MaxPage))
+	filter, err := auditlog.NewFilter(q.AuditFilter)
+	if err != nil {
+		return nil, err
+	}
+	entries := []cluster.Entry{}
+	for _, e := range slices.Backward(c.m.State().Audit) {
+		if q.Before != 0 && e.Seq >= q.Before || !filter.Matches(e, "") {
+			continue
+		}
+		if len(entries) == limit {
+			linkNext(c, "before", strconv.FormatUint(entries[limit-1].Seq, 10))
+			break
+		}
+		entries = append(entries, e)
+	}
+	return entries, nil
+}
+
+func getAuditStatus(c *call, _ api.None) (audit.AuditStatus, error) { return c.m.Trail.Status(), nil }
+
+func exportAudit(c *call, q api.ExportAuditRequest) error {
+	return auditlog.Export(c.http, c.cfg.Log, c.m, c.actor, q.Since, q.Until)
+}

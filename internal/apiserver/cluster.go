@@ -1,0 +1,107 @@
+package apiserver
+
+import (
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/recovery"
+)
+
+func clusterRoutes() []route {
+	return []route{
+		handle(api.InviteNode, inviteNode),
+		handle(api.SetVote, setVote),
+		handle(api.CompareNodes, compareNodes),
+		handle(api.GetNodeLosses, getNodeLosses),
+		handle(api.RemoveNode, removeNode),
+		handle(api.ReplaceNode, replaceNode),
+		handle(api.GetTheft, getTheft),
+		handle(api.ListThefts, listThefts),
+		handle(api.SettleTheft, settleTheft),
+		handle(api.GetRemains, getRemains),
+		handle(api.ForceRecovery, forceRecovery),
+		handle(api.LeaveCluster, leaveCluster),
+		handle(api.StayInCluster, stayInCluster),
+	}
+}
+
+func inviteNode(c *call, q api.InviteNodeRequest) (api.Invitation, error) {
+	if q.Hours <= 0 || q.Hours > api.MaxInvitationHours {
+		return api.Invitation{}, httperr.Invalid("hours must be more than 0 and at most %d", api.MaxInvitationHours)
+	}
+	if q.Hours*3600 < 1 {
+		return api.Invitation{}, httperr.Invalid("an invitation must be valid for at least a second")
+	}
+	return invitation(c.m.Invite(c.ctx, c.actor, q.Node, time.Duration(q.Hours*float64(time.Hour))))
+}
+
+// invitation returns an invitation even if it still needs approval, because its code is shown only once.
+func invitation(i node.Invitation, err error) (api.Invitation, error) {
+	if i.Code == "" { // what needs approval is the removal that comes first
+		return api.Invitation{}, err
+	}
+	p, err := pending(err)
+	return api.Invitation{Invitation: i, Pending: p}, err
+}
+
+func setVote(c *call, q api.SetVoteRequest) (api.None, error) {
+	if q.May == nil {
+		return api.None{}, httperr.Invalid("enter whether the node may vote")
+	}
+	return api.None{}, c.m.SetVote(c.ctx, c.actor, q.Node, *q.May)
+}
+
+func compareNodes(c *call, _ api.None) (node.Agreement, error) { return c.m.Peers.Compare(c.ctx), nil }
+
+func getNodeLosses(c *call, q api.NodeRef) (api.NodeLosses, error) {
+	l, err := c.m.Losses(q.Node)
+	return api.NodeLosses{Losses: l, BackedUp: backedup.OnlyOn(c.m.State(), l.Node)}, err
+}
+
+func removeNode(c *call, q api.RemoveNodeRequest) (api.None, error) {
+	if q.Stolen {
+		return api.None{}, c.m.DeclareStolen(c.ctx, c.actor, q.Node)
+	}
+	return api.None{}, c.m.Remove(c.ctx, c.actor, q.Node, q.GiveUp)
+}
+
+func replaceNode(c *call, q api.ReplaceNodeRequest) (api.Invitation, error) {
+	return invitation(c.m.Replace(c.ctx, c.actor, q.Node, q.GiveUp, api.ReplacementTime))
+}
+
+func getTheft(c *call, q api.NodeRef) (coverage.Theft, error) { return c.m.Theft(q.Node) }
+
+func listThefts(c *call, _ api.None) ([]coverage.Theft, error) { return c.m.Thefts(), nil }
+
+func settleTheft(c *call, q api.SettleTheftRequest) (api.None, error) {
+	return api.None{}, c.m.SettleStolen(c.ctx, c.actor, q.Record, q.Key)
+}
+
+func getRemains(c *call, _ api.None) (recovery.Remains, error) { return c.m.Recovery.Remains(c.actor) }
+
+func forceRecovery(c *call, q api.ForceRecoveryRequest) (cluster.Forced, error) {
+	forced, err := c.m.Recovery.Force(c.actor, q.Sentence, q.Behind)
+	if c.actor.Kind == cluster.ByConsole { // only callers on the node see its internal errors
+		err = httperr.Expose(err)
+	}
+	return forced, err
+}
+
+func leaveCluster(c *call, _ api.None) (api.None, error) {
+	if c.m == nil {
+		return api.None{}, c.notMember
+	}
+	return api.None{}, c.m.Leave()
+}
+
+func stayInCluster(c *call, _ api.None) (api.None, error) {
+	if c.m == nil {
+		return api.None{}, c.notMember
+	}
+	return api.None{}, c.m.Stay(c.ctx, c.actor)
+}

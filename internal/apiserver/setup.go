@@ -1,0 +1,100 @@
+package apiserver
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/node"
+)
+
+func setupRoutes() []route {
+	return []route{
+		handle(api.InitCluster, initCluster),
+		handle(api.JoinCluster, joinCluster),
+		handle(api.CreateFirstCode, createFirstCode),
+	}
+}
+
+func initCluster(c *call, q api.InitClusterRequest) (f node.Founded, err error) {
+	if strings.TrimSpace(q.Name) == "" {
+		return f, httperr.Invalid("give the cluster a name")
+	}
+	certified, err := prepareIdentity(c, q.NewIdentity)
+	switch {
+	case err != nil:
+		return f, err
+	case certified != nil:
+		f, err = c.cfg.Node.FoundUnder(c.ctx, c.actor, q.Name, *certified)
+	default:
+		f, err = c.cfg.Node.Found(c.ctx, c.actor, q.Name)
+	}
+	if err == nil {
+		f.Fingerprint, err = c.cfg.Fingerprint()
+	}
+	return f, httperr.Expose(err)
+}
+
+func joinCluster(c *call, q api.JoinClusterRequest) (api.Membership, error) {
+	var m *node.Member
+	certified, err := prepareIdentity(c, q.NewIdentity)
+	switch {
+	case err != nil:
+		return api.Membership{}, err
+	case certified != nil:
+		m, err = c.cfg.Node.JoinUnder(c.ctx, q.Address, q.Fingerprint, q.Code, *certified)
+	default:
+		m, err = c.cfg.Node.Join(c.ctx, q.Address, q.Fingerprint, q.Code)
+	}
+	if err != nil {
+		return api.Membership{}, httperr.Expose(err)
+	}
+	fingerprint, err := m.Fingerprint()
+	return api.Membership{Cluster: m.Identity.ClusterName(), Node: m.Name(), WebConf: c.cfg.Node.WebURL(), Fingerprint: fingerprint}, err
+}
+
+// prepareIdentity opens the token that a request names, and returns its certificates or nil if it has none.
+func prepareIdentity(c *call, q api.NewIdentity) (*node.Certified, error) {
+	if q.Owner == "" && q.Identity == "" {
+		return nil, takeAdminToken(c, q.AdminLogin)
+	}
+	owner, err := identity.DecodeChain([]byte(q.Owner))
+	if err != nil {
+		return nil, httperr.Invalid("the owner's certificate: %v", err)
+	}
+	own, err := identity.DecodeChain([]byte(q.Identity))
+	if err != nil {
+		return nil, httperr.Invalid("the node's certificate: %v", err)
+	}
+	return &node.Certified{Owner: owner[len(owner)-1], Identity: own[0]}, takeAdminToken(c, q.AdminLogin)
+}
+
+func takeAdminToken(c *call, q api.AdminLogin) error {
+	if q.AdminToken == "" {
+		return nil
+	}
+	return httperr.Expose(c.cfg.Node.TakeAdmin(c.ctx, q.AdminToken, q.AdminCode))
+}
+
+func createFirstCode(c *call, _ api.None) (f api.FirstCode, err error) {
+	f = api.FirstCode{WebConf: c.cfg.Node.WebURL(), For: "node", Proxy: c.cfg.BehindProxy()}
+	newCode := c.cfg.Node.Entrance().NewCode
+	if c.m != nil {
+		f.For, newCode = "administrator", c.m.Accounts.NewFirstCode
+		err = httpserve.Authorize(c.m, c.actor, cluster.MayManageAccounts, cluster.AnySlot)
+	} else if !errors.Is(c.notMember, node.ErrNotMember) {
+		err = c.notMember // sealed
+	}
+	if err != nil {
+		return f, err
+	}
+	if f.Code, err = newCode(); err != nil {
+		return f, httperr.Expose(err)
+	}
+	f.Fingerprint, err = c.cfg.Fingerprint()
+	return f, err
+}

@@ -1,0 +1,90 @@
+// Package auditlog filters the audit log and sends its export, for the console and the API.
+package auditlog
+
+import (
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// A Filter selects entries. A field with its zero value does not filter.
+type Filter struct {
+	Result string
+	Text   string // anywhere in the entry, in upper or lower case
+	Who    string // name of an actor, or ID of an API token
+	Node   string
+	Act    string
+	Alerts bool // only security alerts
+	Since  time.Time
+	Until  time.Time
+}
+
+// NewFilter returns the filter of an API request. Its errors are for the caller.
+func NewFilter(q api.AuditFilter) (f Filter, err error) {
+	trim := strings.TrimSpace
+	f = Filter{Result: trim(q.Result), Text: trim(q.Text), Who: trim(q.Who), Node: trim(q.Node), Act: trim(q.Act), Alerts: trim(q.Alerts) != ""}
+	if f.Since, err = audit.ParseMoment(trim(q.Since), false); err == nil {
+		f.Until, err = audit.ParseMoment(trim(q.Until), true)
+	}
+	if err != nil {
+		return f, httperr.Invalid("%w", err)
+	}
+	return f, nil
+}
+
+// ParseFilter is NewFilter for a form of the console.
+func ParseFilter(q url.Values) (Filter, error) {
+	return NewFilter(api.AuditFilter{
+		Result: q.Get("result"), Text: q.Get("text"), Who: q.Get("who"), Node: q.Get("node"), Act: q.Get("act"),
+		Alerts: q.Get("alerts"), Since: q.Get("since"), Until: q.Get("until"),
+	})
+}
+
+// Query returns the filter as ParseFilter reads it.
+func (f Filter) Query() url.Values {
+	q := url.Values{}
+	for name, value := range map[string]string{
+		"text": f.Text, "result": f.Result, "who": f.Who, "node": f.Node, "act": f.Act,
+		"since": FormatBound(f.Since), "until": FormatBound(f.Until),
+	} {
+		if value != "" {
+			q.Set(name, value)
+		}
+	}
+	if f.Alerts {
+		q.Set("alerts", "1")
+	}
+	return q
+}
+
+// FormatBound formats Since or Until: as a day if it is the beginning or the end of one.
+func FormatBound(t time.Time) string {
+	switch {
+	case t.IsZero():
+		return ""
+	case t.Equal(t.Truncate(24 * time.Hour)), t.Equal(t.Truncate(24*time.Hour).AddDate(0, 0, 1).Add(-1)):
+		return t.UTC().Format(time.DateOnly)
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
+// Matches reports whether the filter selects an entry. It looks for Text also in extra, which is
+// what the caller shows with the entry.
+func (f Filter) Matches(e cluster.Entry, extra string) bool {
+	switch {
+	case f.Result != "" && e.Result != f.Result, f.Who != "" && e.Actor.Name != f.Who && e.Actor.Token != f.Who,
+		f.Node != "" && e.Node != f.Node, f.Act != "" && e.Act != f.Act, f.Alerts && e.Alert == "",
+		!f.Since.IsZero() && e.Time.Before(f.Since), !f.Until.IsZero() && e.Time.After(f.Until):
+		return false
+	case f.Text == "":
+		return true
+	}
+	all := strings.Join([]string{e.Act, words.ActWord(e.Act), e.Object, e.Detail, extra, e.Node, e.Actor.String(), e.Actor.Token}, "\n")
+	return strings.Contains(strings.ToLower(all), strings.ToLower(f.Text))
+}
