@@ -5,6 +5,7 @@ import (
 	"crypto/elliptic"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -14,9 +15,11 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/demo"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/restore"
 )
 
 const caCode = "the code of the CA"
@@ -110,6 +113,7 @@ func TestOperatorRestoresKey(t *testing.T) {
 	if out := n.must(code+"\n", "backup", "restore", file, "--slot", "payments", "--dry-run"); !strings.Contains(out, "ca-2026") || !strings.Contains(out, "restored") {
 		t.Errorf("the preview:\n%s", out)
 	}
+	backupsOverHTTPS(t, n, file, code)
 	restore := []string{"backup", "restore", filepath.Base(file), "--from", "nas", "--slot", "payments"}
 	for _, step := range []string{"restore: kept", "restore: recorded", "import: unwrapped"} {
 		if err := setSteps(n.conf, step); err != nil {
@@ -139,4 +143,55 @@ func TestOperatorRestoresKey(t *testing.T) {
 	}
 	ca.token("--id", "ca26", "--sign", "--mechanism", "ECDSA", "--signature-format", "openssl", "--input-file", text, "--output-file", signature)
 	ca.run("openssl", "pkeyutl", "-verify", "-pubin", "-keyform", "DER", "-inkey", kept, "-in", text, "-sigfile", signature)
+}
+
+// backupsOverHTTPS uploads and downloads backups with API tokens. The file has the key ca-2026 of slot payments.
+func backupsOverHTTPS(t *testing.T, n *loneNode, file, code string) {
+	const password = "a password for a robot"
+	cfg, err := config.Read(n.conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, owner := t.TempDir(), filepath.Join(cfg.DataDir, "owner.pem")
+	n.must("", "slots", "create", "other")
+	temporary := n.answer("temporary_password", "people", "add", "robot", "--role", "crypto-officer")
+	n.must(temporary+"\n"+password+"\n", "people", "change-password", "robot")
+	for name, role := range map[string]string{"full": "crypto-officer", "limited": "crypto-officer=other"} {
+		n.must(password+"\n", "tokens", "create", name, "--account", "robot", "--role", role, "--file", filepath.Join(dir, name))
+	}
+	remote := func(token string, args ...string) (string, error) {
+		var out strings.Builder
+		args = append(args, "--url", "https://"+n.console(), "--token-file", filepath.Join(dir, token), "--ca-file", owner)
+		err := newApp(strings.NewReader(code+"\n"), &out, io.Discard).run(t.Context(), args)
+		return out.String(), err
+	}
+
+	if out, err := remote("full", "backup", "drill", file, "--result", filepath.Join(dir, "drill.jws")); err != nil || !strings.Contains(out, "verified") {
+		t.Errorf("the drill: %v\n%s", err, out)
+	}
+	downloaded := filepath.Join(dir, "backup.tar")
+	if _, err := remote("full", "backup", "now", "--file", downloaded); err != nil {
+		t.Errorf("the download: %v", err)
+	}
+	n.must("", "backup", "verify", downloaded, "--owner", owner)
+	if _, err := remote("limited", "backup", "restore", file, "--slot", "payments"); api.CodeOf(err) != api.Denied {
+		t.Errorf("a token for another slot restores keys: %v", err)
+	}
+	if _, err := remote("limited", "backup", "restore", file, "--all-slots"); err == nil || !strings.Contains(err.Error(), "payments") {
+		t.Errorf("a token for another slot restores all slots: %v", err)
+	}
+
+	out, err := remote("full", "backup", "restore", file, "--slot", "payments", "--dry-run", "-o", "json")
+	var opened restore.Opened
+	if err := errors.Join(err, json.Unmarshal([]byte(out), &opened)); err != nil || len(opened.Slots) != 1 || opened.Slots[0].Problem != "" {
+		t.Fatalf("the preview: %v\n%s", err, out)
+	}
+	if _, err := api.GetOpenedBackup.Call(t.Context(), api.NewSocketClient(n.socket), api.OpenedBackupRef{ID: opened.ID}); api.CodeOf(err) != api.Refused {
+		t.Errorf("another caller uses the opened backup: %v", err)
+	}
+	for _, args := range [][]string{{"backup", "code", "--again"}, {"backup", "cards", "use", "--need", "1", "Bob"}, {"backup", "restore", file, "--as", "robot"}} {
+		if _, err := remote("full", args...); api.CodeOf(err) != api.NotOnNetwork {
+			t.Errorf("%v: %v", args, err)
+		}
+	}
 }
