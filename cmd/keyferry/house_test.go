@@ -118,7 +118,7 @@ var house = map[string][]string{
 	"cluster/link":             {"cluster/retry"},
 	"cluster/link/linktest":    {},
 	"webconf/paths":            {},
-	"webconf/situation":        {"cluster", "hsm", "internal/backedup", "internal/checklist", "internal/notify", "internal/webcert", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
+	"webconf/situation":        {"cluster", "hsm", "internal/backedup", "internal/checklist", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
 }
 
 // owners of large libraries. What belongs to a package belongs to its parts, too.

@@ -13,10 +13,10 @@ var ListSigningClients = declare[[]cluster.SigningClient](Spec{
 
 // AddSigningClient lets a program request signatures with keys of a slot. Without a certificate, the program
 // gets an access token, which is shown only in this response. If a policy applies, the token works once
-// the request is approved.
+// the request is approved. An API token cannot do this, because the new credential would outlast it.
 var AddSigningClient = declare[AddSigningClientResponse](Spec{
 	Name: "AddSigningClient", Summary: "Add a signing client",
-	Method: post, Path: "/signing-clients", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/signing-clients", May: cluster.MayManageKeys, Reach: SocketOnly,
 }, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{cluster.UseOther}, Days: 90, PerMinute: 600})
 
 // AddSigningClientResponse is the response of AddSigningClient.

@@ -1,0 +1,71 @@
+package webconf
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// TestTokenForOneSlot covers the operations whose path does not name the slot, so that the route's permission lets the token in.
+func TestTokenForOneSlot(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
+	a.slot(t, "own", cluster.Manual)
+	request := authn.TokenRequest{Name: "ci", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"own"}}}}
+	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, cluster.Actor{Kind: cluster.ByAccount, Name: "carl"}, request, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	network := a.web.Handler()
+	s := newSocketFor(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Set("Authorization", "Bearer "+secret)
+		network.ServeHTTP(w, r)
+	}))
+	denied := func(r reply) {
+		t.Helper()
+		s.refused(r, http.StatusForbidden, "denied")
+	}
+	code := []byte(testCode)
+
+	s.ask(get, "/new-slot?label=own", nil, http.StatusOK, nil)
+	denied(s.send(get, "/new-slot?label=other", "", nil))
+	s.refused(s.asks(post, "/slots", slots.NewSlot{Label: " own ", Mode: cluster.Generated}), http.StatusConflict, "conflict")
+	denied(s.asks(post, "/slots", slots.NewSlot{Label: "other", Mode: cluster.Generated}))
+	a.slot(t, "other", cluster.Manual)
+
+	s.refused(s.asks(post, "/signing-clients", signing.NewClient{Name: "own", Slot: "own"}), http.StatusForbidden, "socket_only")
+	for _, label := range []string{"own", "other"} {
+		if _, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: label, Slot: label}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	denied(s.send(remove, "/signing-clients/other", "", nil))
+	denied(s.send(post, "/signing-clients/other/resume", "", nil))
+	s.ask(remove, "/signing-clients/own", nil, http.StatusNoContent, nil)
+
+	for _, label := range []string{"own", "other"} {
+		if err := a.Slots.Deactivate(t.Context(), root, label); err != nil {
+			t.Fatal(err)
+		}
+	}
+	own := api.SlotCode{Slot: "own", Node: a.Name(), Code: code}
+	denied(s.asks(post, "/activate", api.ActivateSlotsRequest{Codes: []api.SlotCode{own, {Slot: "other", Code: code}}}))
+	for _, q := range []api.ActivateSlotsRequest{{Passphrase: []byte(testPassphrase)}, {Account: "carl", Passphrase: []byte(testPassphrase)}} {
+		s.refused(s.asks(post, "/activate", q), http.StatusForbidden, "socket_only")
+	}
+	var job acts.Job
+	s.ask(post, "/activate", api.ActivateSlotsRequest{Codes: []api.SlotCode{own}}, http.StatusAccepted, &job)
+	s.ask(get, "/jobs/"+job.ID+"?wait=60", nil, http.StatusOK, &job)
+	if job.State != acts.JobDone || !a.Slots.IsOpen("own") || a.Slots.IsOpen("other") {
+		t.Errorf("only the token's slot must be open after the job %+v", job)
+	}
+}
