@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -80,8 +81,8 @@ type createdTokenView struct {
 
 func createToken(c *call) error {
 	f := c.readForm("token")
-	if !c.session.Data.Fresh() { // the form has no secret, and comes back filled in
-		return c.toFreshLogin(newTokenPath + "?" + f.Values.Encode())
+	if !c.session.Data.Fresh() {
+		return c.toFreshLogin(newTokenPath + "?" + tokenQuery(f).Encode())
 	}
 	req := authn.TokenRequest{Name: f.text("name"), Roles: rolesOf(f)}
 	if len(req.Roles) == 0 { // which would mean all of them
@@ -103,6 +104,18 @@ func createToken(c *call) error {
 		v.Waits = words.Sentence(httperr.Classify(err).Message)
 	}
 	return c.show(page{Name: "token", Title: "API token " + token.Name, Nav: "/account", Crumbs: []crumb{{"Your account", "/account"}}, Data: v})
+}
+
+// tokenQuery returns the query that fills in the form again. It has only the form's own fields, and no pasted secret.
+func tokenQuery(f *form) url.Values {
+	query := url.Values{"days": f.Values["days"], "role": f.Values["role"]}
+	if name := f.text("name"); !strings.Contains(name, authn.TokenPrefix) {
+		query.Set("name", name)
+	}
+	for _, role := range cluster.Roles() {
+		query["slots-"+role] = f.Values["slots-"+role]
+	}
+	return query
 }
 
 // ownerIssuesURL reports whether a client of the configured URL gets the node's own certificate, rather than one from

@@ -156,6 +156,9 @@ func TestTokenPages(t *testing.T) {
 		a.age(t, alice)
 		alice.post("/account/sessions/end-all").wants(t, http.StatusSeeOther) // renews the session
 		alice.follow(create(alice, "renewed")).wants(t, http.StatusOK, "Log in again")
+		if to := create(alice, "kfa_PASTED", "slots-crypto-officer", "payments").location(); strings.Contains(to, "PASTED") || !strings.Contains(to, "payments") {
+			t.Errorf("the way back to the form is %s", to)
+		}
 		again(t, alice, "password", func(next string) reply {
 			alice.post("/login", "name", testAccount, "password", "wrong", "next", next).wants(t, http.StatusUnauthorized, "Log in again")
 			return alice.post("/login", "name", testAccount, "password", testPassword, "next", next)
