@@ -40,9 +40,6 @@ const (
 	// maxHead bounds the head of a request: an address with a filter, and the cookies of a host with several nodes.
 	maxHead = 32 << 10
 
-	// maxWait is how long a request may wait for the end of a job.
-	maxWait = 60 * time.Second
-
 	// peerTime is how long a page waits for what only another node can tell.
 	peerTime = 5 * time.Second
 

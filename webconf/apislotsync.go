@@ -1,8 +1,0 @@
-package webconf
-
-// set changes what was named.
-func set[T any](field, named *T) {
-	if named != nil {
-		*field = *named
-	}
-}
