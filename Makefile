@@ -75,7 +75,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile internal/preflight internal/configure
+SEQUENTIAL := internal/openapi internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile internal/preflight internal/configure
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
@@ -185,7 +185,8 @@ screenshots: deps-test ## pictures of the pages to screenshots/, and the one in 
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 	cp screenshots/coverage-light-1440.png docs/coverage.png
 
-docs: ## write docs/settings.md from the tags in internal/config, and the table of kinds in docs/guides/notifications.md
+docs: ## write the OpenAPI document and docs/api, docs/settings.md, and the table of kinds in docs/guides/notifications.md
+	$(GO) test ./internal/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
 	$(GO) test ./internal/config -run '^TestSettingsReference$$' -count=1 -update
 	$(GO) test ./webconf/situation -run '^TestGuideHasAllKinds$$' -count=1 -update
 

@@ -8,7 +8,7 @@ import (
 )
 
 // CatchUp waits until this node's State includes all that the leader has committed, and reports
-// whether it does. It returns false at once if there is no leader, and otherwise when ctx ends.
+// whether it does. It returns false if there is no leader, the leader does not answer, or ctx ends.
 //
 // It writes nothing to the log. A leader that has lost its majority learns that only after its
 // lease, and may answer until then.
@@ -18,31 +18,32 @@ func (c *Cluster) CatchUp(ctx context.Context) bool {
 		return false
 	}
 	var committed uint64
-	for {
-		if committed == 0 { // also while a new leader has not committed an entry yet
-			leader := p.leader()
-			if leader == "" {
-				return false
-			}
-			reign, cancel := c.reign(ctx, p, leader, 0)
-			committed = c.askCommitted(reign, p, leader)
-			cancel()
-		}
-		pause := outcomeLook
-		if committed > 0 {
-			if c.includes(p, committed) {
-				return true
-			}
-			pause = time.Millisecond
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return false
-		case <-c.closed:
+	for committed == 0 {
+		leader, answered := p.leader(), false
+		reign, cancel := c.reign(ctx, p, leader, 0)
+		committed, answered = c.askCommitted(reign, p, leader)
+		cancel()
+		if !answered && p.leader() == leader || committed == 0 && !c.pause(ctx, outcomeLook) {
 			return false
 		}
 	}
+	for !c.includes(p, committed) {
+		if !c.pause(ctx, time.Millisecond) {
+			return false
+		}
+	}
+	return true
+}
+
+// pause reports whether d has passed before ctx or the cluster has ended.
+func (c *Cluster) pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+	case <-c.closed:
+	}
+	return false
 }
 
 // includes reports whether the State includes all commands up to a log index. Raft counts an entry

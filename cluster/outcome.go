@@ -104,21 +104,21 @@ func (c *Cluster) settle(ctx context.Context, p *part, asked string, term uint64
 	}
 }
 
-// askCommitted returns the last index that the leader has committed, or 0 if it does not say. A follower learns it at once.
-func (c *Cluster) askCommitted(ctx context.Context, p *part, leader string) uint64 {
+// askCommitted returns the last index that the leader has committed, and whether it has answered. The index is 0
+// until it has committed an entry of its own term. A follower learns it at once.
+func (c *Cluster) askCommitted(ctx context.Context, p *part, leader string) (uint64, bool) {
 	if leader == p.Node {
-		return c.silence().Committed
+		return c.silence().Committed, true
 	}
 	w, ok := p.Forward.(Watcher)
 	if !ok || leader == "" {
-		return 0
+		return 0, false
 	}
 	s, err := w.Silence(ctx, leader)
-	if err != nil || s.Committed == 0 {
-		return 0
+	if err == nil && s.Committed > 0 {
+		c.learn(p, leader, Answer{Index: s.Committed, Term: s.Term})
 	}
-	c.learn(p, leader, Answer{Index: s.Committed, Term: s.Term})
-	return s.Committed
+	return s.Committed, err == nil
 }
 
 const (

@@ -34,6 +34,7 @@ var house = map[string][]string{
 	"node":                     {"cluster", "hsm", "identity", "internal/membernote", "internal/notify", "internal/sealednode", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg"},
 	"internal/api":             {"backup", "cluster", "hsm", "identity", "internal/authn", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/unixsock"},
 	"internal/apiserver":       {"backup", "cluster", "hsm", "identity", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/api", "internal/authn", "internal/httperr", "internal/httpserve", "webconf/words"},
+	"internal/openapi":         {"cluster", "internal/api"},
 	"internal/httperr":         {"cluster", "hsm", "internal/api", "node", "node/acts", "node/backups", "node/nodekey", "node/people", "node/signing", "syncpkg"},
 	"internal/httpserve":       {"cluster", "internal/api", "internal/httperr", "node", "node/acts", "node/restore", "syncpkg", "webconf/words"},
 	"node/apps":                {"cluster", "hsm", "identity", "internal/child", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
@@ -132,12 +133,13 @@ var owners = map[string][]string{
 	"github.com/pkg/sftp":          {"node/backups"},
 	"github.com/miekg/pkcs11":      {"hsm/worker", "card/reader", "bench", "hsm/hsmtest"}, // the last stands for other programs
 	"github.com/wneessen/go-mail":  {"internal/notify/send"},
+	"github.com/getkin/":           {"internal/openapi"},
 	"github.com/spf13/cobra":       {"cmd/keyferry"},
 	"github.com/pelletier/go-toml": {"cmd/keyferry", "internal/config", "internal/demo"},
 	"github.com/prometheus/":       {"webconf"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
 	"golang.org/x/crypto":          {"internal/certs", "internal/keyfile", "node", "pubkey"},
-	"net/http":                     {"internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/demo", "internal/notify/send", "internal/outward"},
+	"net/http":                     {"internal/openapi", "internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/demo", "internal/notify/send", "internal/outward"},
 }
 
 // TestHouse compares the imports with the picture.

@@ -25,6 +25,9 @@ type StartedJob struct {
 // StartedJobID returns the ID of the job.
 func (j StartedJob) StartedJobID() string { return j.ID }
 
+// A JobStarter is a response that is or embeds a StartedJob.
+type JobStarter interface{ StartedJobID() string }
+
 // Pending is part of a response that shows a secret once, even if the action still needs approval.
 // The status is then 202 Accepted.
 type Pending struct {
@@ -34,6 +37,9 @@ type Pending struct {
 
 // PendingApproval returns the ID of the request for approval, or "" if the action is complete.
 func (p Pending) PendingApproval() string { return p.Approval }
+
+// An Approvable is a response that embeds Pending.
+type Approvable interface{ PendingApproval() string }
 
 // Page is part of a request for a list that can be long.
 type Page struct {

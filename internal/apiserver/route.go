@@ -77,12 +77,12 @@ func respond(c *call, response any) error {
 		return nil
 	case api.None:
 		return c.http.NoContent(http.StatusNoContent)
-	case interface{ StartedJobID() string }:
+	case api.JobStarter:
 		status = http.StatusAccepted
 		if id := r.StartedJobID(); id != "" { // a drill can wait for smart cards first
 			setLocation(c.http, "/jobs/"+id)
 		}
-	case interface{ PendingApproval() string }:
+	case api.Approvable:
 		if id := r.PendingApproval(); id != "" {
 			status = http.StatusAccepted
 			setLocation(c.http, "/approvals/"+id)

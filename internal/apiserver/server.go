@@ -64,6 +64,7 @@ func allRoutes() []route {
 		jobRoutes(),
 		signRoutes(),
 		tokenRoutes(),
+		openAPIRoutes(),
 
 		// Nodes and people.
 		statusRoutes(), setupRoutes(), clusterRoutes(), settingsRoutes(), identityRoutes(),
