@@ -116,13 +116,17 @@ func (s *State) authorizeAPIToken(a Actor, p Permission, g grant, slot string) e
 	return refuse("api-token-limited", a.Token, p, clipTo(describeRoles(t.Roles), maxLabel*4))
 }
 
-// setsCredential reports whether a command creates or changes a credential with another permission than MayKeepAccount. An API token
-// must not: whoever has stolen it would keep access after it has ended.
+// setsCredential reports whether a command creates or changes a credential, or gives as much, with another permission than
+// MayKeepAccount. An API token must not send it: a thief would keep access after the token has ended.
 func setsCredential(cmd Command) bool {
 	switch c := cmd.(type) {
 	case *PutAccount:
 		return c.New
-	case *ResetPassword, *AddSigningClient, *SetRecoveryCode, *ProtectBackups, *PutBackupCard, *RemoveBackupCard:
+	case *ResetPassword, *AddSigningClient, *SetRecoveryCode, *ProtectBackups, *PutBackupCard, *RemoveBackupCard, *ReplaceOwner:
+		return true
+	case *AddInvite: // root on the new node is a console
+		return true
+	case *ForceRule: // a node that is cut off does not know of revocations
 		return true
 	}
 	return false

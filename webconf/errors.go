@@ -23,17 +23,6 @@ var (
 // settle returns what the person is told about an error, and logs what that hides.
 func (c *call) settle(err error) httperr.Response { return httpserve.Report(c, c.srv.log, err) }
 
-// apiError answers an error as JSON.
-func apiError(c *call, err error) {
-	v := c.settle(err)
-	if c.Response().Committed {
-		return
-	}
-	if err := c.JSON(v.Status, api.ErrorResponse{Error: api.Error{Code: v.Code, Message: v.Message, Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err)}}); err != nil {
-		c.srv.log.Debug("an answer was not sent", "error", err)
-	}
-}
-
 // errorPage answers an error as a page, or sends people who are not logged in to where they can be.
 func errorPage(c *call, err error) {
 	if c.Response().Committed {

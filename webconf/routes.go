@@ -275,6 +275,3 @@ func clusterRoutes() []route {
 		{get, "/jobs/:id", cluster.MayView, jobPage, none},
 	}
 }
-
-// v1 is the version of the API that there is.
-const v1 = "/api/v1"

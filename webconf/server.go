@@ -229,7 +229,7 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 			if _, err := httpserve.BufferBody(c); err != nil {
 				return err
 			}
-			if !strings.HasPrefix(r.path, v1) && req.ParseForm() != nil { // the API reads JSON, whatever it is said to be
+			if req.ParseForm() != nil {
 				return echo.NewHTTPError(http.StatusBadRequest, "the form data is malformed")
 			}
 		}

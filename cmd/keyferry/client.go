@@ -2,12 +2,7 @@ package main
 
 import (
 	"cmp"
-	"context"
-	"encoding/json"
 	"errors"
-	"io"
-	"net/http"
-	"net/url"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
@@ -26,20 +21,3 @@ func (a *app) socketOf(c *cobra.Command, cfg config.File) (string, error) {
 	}
 	return cmp.Or(cfg.Socket, a.socket), nil
 }
-
-func get[T any](ctx context.Context, c *api.Client, path string) (T, error) {
-	var v T
-	err := c.Do(ctx, http.MethodGet, path, nil, &v)
-	return v, err
-}
-
-func post[T any](ctx context.Context, c *api.Client, path string, body any) (T, error) {
-	var v T
-	err := c.Do(ctx, http.MethodPost, path, body, &v)
-	return v, err
-}
-
-// segment makes a label a path segment.
-func segment(s string) string { return url.PathEscape(s) }
-
-func decode(r io.Reader, out any) error { return json.NewDecoder(r).Decode(out) }

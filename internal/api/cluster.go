@@ -11,7 +11,7 @@ import (
 // InviteNode creates a one-time code with which one new node can join the cluster.
 var InviteNode = declare[Invitation](Spec{
 	Name: "InviteNode", Summary: "Invite a new node",
-	Method: post, Path: "/cluster/invitations", May: cluster.MayManageNodes, Reach: Network,
+	Method: post, Path: "/cluster/invitations", May: cluster.MayManageNodes,
 }, InviteNodeRequest{Node: "node3", Hours: 1})
 
 // InviteNodeRequest is the request of InviteNode.
@@ -80,7 +80,7 @@ type RemoveNodeRequest struct {
 // name. The invitation is valid for 24 hours.
 var ReplaceNode = declare[Invitation](Spec{
 	Name: "ReplaceNode", Summary: "Replace a broken node",
-	Method: post, Path: "/cluster/nodes/:node/replace", May: cluster.MayManageNodes, Reach: Network,
+	Method: post, Path: "/cluster/nodes/:node/replace", May: cluster.MayManageNodes,
 }, ReplaceNodeRequest{NodeRef: exampleNode})
 
 // ReplaceNodeRequest is the request of ReplaceNode.
@@ -126,7 +126,7 @@ var GetRemains = declare[recovery.Remains](Spec{
 // clusters. If a policy applies to removing nodes, people must first agree in this node's console.
 var ForceRecovery = declare[cluster.Forced](Spec{
 	Name: "ForceRecovery", Summary: "Continue with this node alone",
-	Method: post, Path: "/cluster/recover", May: cluster.MayManageNodes, Reach: Network,
+	Method: post, Path: "/cluster/recover", May: cluster.MayManageNodes,
 }, ForceRecoveryRequest{Sentence: "FORCE NODE1 TO RULE WITHOUT NODE2"})
 
 // ForceRecoveryRequest is the request of ForceRecovery.

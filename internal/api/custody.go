@@ -102,7 +102,7 @@ type CustodianNeed struct {
 // passphrase or the password of the account proves who is asking.
 var SetCustodianPassphrase = declare[SetCustodianPassphraseResponse](Spec{
 	Name: "SetCustodianPassphrase", Summary: "Set a custodian passphrase",
-	Method: put, Path: "/custodians/:name", May: cluster.MayActivate, Reach: SocketOnly,
+	Method: put, Path: "/custodians/:name", May: cluster.MayActivate,
 }, SetCustodianPassphraseRequest{Account: "alice", Password: []byte("example-password"), New: []byte("example passphrase of a custodian")})
 
 // SetCustodianPassphraseRequest is the request of SetCustodianPassphrase.

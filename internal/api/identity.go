@@ -61,7 +61,7 @@ type RenewIdentityRequest struct {
 // one has certified all nodes, and no node can join until then. This cannot be cancelled.
 var ReplaceOwner = declare[node.Identities](Spec{
 	Name: "ReplaceOwner", Summary: "Replace the owner of the cluster",
-	Method: post, Path: "/identity/owner", May: cluster.MayManageNodes, Reach: Network,
+	Method: post, Path: "/identity/owner", May: cluster.MayManageNodes,
 }, ReplaceOwnerRequest{})
 
 // ReplaceOwnerRequest is the request of ReplaceOwner.

@@ -16,7 +16,7 @@ var ListSigningClients = declare[[]cluster.SigningClient](Spec{
 // the request is approved. An API token cannot do this, because the new credential would outlast it.
 var AddSigningClient = declare[AddSigningClientResponse](Spec{
 	Name: "AddSigningClient", Summary: "Add a signing client",
-	Method: post, Path: "/signing-clients", May: cluster.MayManageKeys, Reach: SocketOnly,
+	Method: post, Path: "/signing-clients", May: cluster.MayManageKeys,
 }, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{cluster.UseOther}, Days: 90, PerMinute: 600})
 
 // AddSigningClientResponse is the response of AddSigningClient.

@@ -97,7 +97,7 @@ var Reload = declare[node.Reloaded](Spec{
 // itself does not change, so older copies of the data directory can still be opened as before.
 var SetProtection = declare[nodekey.Sealing](Spec{
 	Name: "SetProtection", Summary: "Choose what protects the stored codes",
-	Method: post, Path: "/protection", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/protection", May: cluster.MayManageCodes,
 }, SetProtectionRequest{By: cluster.ByTPM})
 
 // SetProtectionRequest is the request of SetProtection.

@@ -30,7 +30,7 @@ var ListTokens = declare[[]authn.Token](Spec{
 // Under a policy, it works only after approval.
 var CreateToken = declare[CreateTokenResponse](Spec{
 	Name: "CreateToken", Summary: "Create an API token",
-	Method: post, Path: "/tokens", May: cluster.MayKeepAccount, Reach: SocketOnly,
+	Method: post, Path: "/tokens", May: cluster.MayKeepAccount,
 }, CreateTokenRequest{Credentials: exampleCredentials, TokenRequest: authn.TokenRequest{
 	Name: "ansible", Roles: []cluster.RoleGrant{{Role: cluster.CryptoOfficer, Slots: []string{"payments"}}}, Days: 30,
 }})
@@ -74,7 +74,7 @@ type RevokeTokenRequest struct {
 // account's sessions end, and its API tokens stay valid.
 var ChangePassword = declare[None](Spec{
 	Name: "ChangePassword", Summary: "Change the password of an account",
-	Method: post, Path: "/account/password", May: cluster.MayKeepAccount, Reach: SocketOnly,
+	Method: post, Path: "/account/password", May: cluster.MayKeepAccount,
 }, ChangePasswordRequest{Credentials: exampleCredentials, NewPassword: "another long sentence"})
 
 // ChangePasswordRequest is the request of ChangePassword.

@@ -20,7 +20,7 @@ func (s *Server) SocketHandler() http.Handler {
 }
 
 func admitLocal(c *call, op *api.Operation) (err error) {
-	if c.actor, err = SocketActor(c.ctx); err != nil || op.Always || op.Reach == api.Public {
+	if c.actor, err = socketActor(c.ctx); err != nil || op.Always || op.Reach == api.Public {
 		return err
 	}
 	if c.m == nil {
@@ -53,8 +53,8 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, uidKey{}, cred.Uid)
 }
 
-// SocketActor looks up the user for each request, because a slow directory service must not delay accepting connections.
-func SocketActor(ctx context.Context) (cluster.Actor, error) {
+// socketActor looks up the user for each request, because a slow directory service must not delay accepting connections.
+func socketActor(ctx context.Context) (cluster.Actor, error) {
 	uid, ok := ctx.Value(uidKey{}).(uint32)
 	if !ok {
 		return cluster.Actor{}, &cluster.Error{Code: cluster.Denied, Message: "the caller is not known: the API is served only on the node's Unix socket"}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/reconcile"
 )
 
 var apiPackage = reflect.TypeFor[api.None]().PkgPath()
@@ -103,6 +104,9 @@ func (s *schemas) array(element reflect.Type) *openapi3.SchemaRef {
 func (s *schemas) custom(t reflect.Type) *openapi3.SchemaRef {
 	if all, ok := t.MethodByName("Items"); ok && strings.HasPrefix(t.Name(), "List[") { // cluster.List
 		return s.array(all.Type.Out(0).Elem())
+	}
+	if t == reflect.TypeFor[reconcile.Encoded]() {
+		return s.of(reflect.TypeFor[reconcile.Entry]())
 	}
 	s.fail("type %s has its own MarshalJSON: describe it in schemas.custom", t)
 	return typed("null", "")
