@@ -146,9 +146,8 @@ func (l *lines) magic() (int, error) {
 		return 0, fail(ErrMalformed, "the file is empty")
 	case errors.Is(err, io.EOF) && (isPackage || strings.HasPrefix(magic, line)):
 		return 0, fail(ErrTruncated, "the package is cut short in its first line: copy it again")
-	case !isPackage:
-		return 0, fail(ErrMalformed, "not a key synchronization package: it begins with %.24q, and a package with %q",
-			line, magic)
+	case !isPackage: // the line is not quoted, because the wrong file may contain a code
+		return 0, fail(ErrMalformed, "not a key synchronization package: it does not begin with %q", magic)
 	case strings.HasSuffix(version, "\r\n"):
 		return 0, fail(ErrMalformed, "the package's line ends were changed to CRLF on the way: copy it as a binary file")
 	}
