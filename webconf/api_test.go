@@ -123,6 +123,14 @@ func TestAPI(t *testing.T) {
 	if len(older) != 2 || older[0].Seq != entries[4].Seq {
 		t.Errorf("older: %v", older)
 	}
+	for query, want := range map[string]string{
+		"limit=2&before=4": `</api/v1/audit?before=2&limit=2>; rel="next"`,
+		"limit=2&before=3": "", // exactly the oldest two
+	} {
+		if got := one.send(get, "/audit?"+query, "", nil).header.Get("Link"); got != want {
+			t.Errorf("the link after %s is %q, want %q", query, got, want)
+		}
+	}
 	for _, secret := range []string{testCode, testPassword, founded.Code, invitation.Code, code["code"]} {
 		if strings.Contains(first.log.String()+second.log.String(), secret) {
 			t.Errorf("the log contains a secret (%d characters)", len(secret))
@@ -391,6 +399,7 @@ func apiWrongInputs(t *testing.T, s *socket) {
 		{post, "/sync/inspect", "application/octet-stream", "no package", 422, "package"},
 		{get, "/jobs/none", "", "", 404, "not_found"},
 		{get, "/jobs/none?wait=x", "", "", 400, "invalid"},
+		{remove, "/cluster/nodes/node2?stolen=1", "", "", 400, "invalid"},
 		{get, "/audit?limit=0", "", "", 400, "invalid"},
 		{get, "/audit?before=-1", "", "", 400, "invalid"},
 		{get, "/audit?since=x", "", "", 400, "invalid"},

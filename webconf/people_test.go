@@ -124,8 +124,12 @@ func apiPeopleTest(t *testing.T, s *socket) {
 	if again.Password == made.Password || again.Password == "" {
 		t.Error("the temporary password is not a new one")
 	}
-	s.ask(remove, "/people/dora", nil, http.StatusNoContent, nil)
 	var list []people.Person
+	next, _, _ := strings.Cut(strings.TrimPrefix(s.send(get, "/people?limit=1", "", nil).header.Get("Link"), "<"+api.Prefix), ">")
+	if s.ask(get, next, nil, http.StatusOK, &list); len(list) != 1 || list[0].Name != "dora" {
+		t.Errorf("the second page: %+v", list)
+	}
+	s.ask(remove, "/people/dora", nil, http.StatusNoContent, nil)
 	s.ask(get, "/people", nil, http.StatusOK, &list)
 	if len(list) != 1 || list[0].Name != testAccount {
 		t.Errorf("people: %+v", list)
