@@ -86,10 +86,7 @@ func getRemains(c *call, _ api.None) (recovery.Remains, error) { return c.m.Reco
 
 func forceRecovery(c *call, q api.ForceRecoveryRequest) (cluster.Forced, error) {
 	forced, err := c.m.Recovery.Force(c.actor, q.Sentence, q.Behind)
-	if c.actor.Kind == cluster.ByConsole { // only callers on the node see its internal errors
-		err = httperr.Expose(err)
-	}
-	return forced, err
+	return forced, httperr.Expose(err)
 }
 
 func leaveCluster(c *call, _ api.None) (api.None, error) {
