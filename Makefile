@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-to
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -128,6 +128,14 @@ upgrade-test: deps-test ## upgrade three real nodes from the program of commit O
 	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old
 	cd bin/old && $(GO) build -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry && rm -rf ../old
 	KEYFERRY_OLD=$(CURDIR)/bin/keyferry-old $(GO) test -run '^TestUpgrade$$' -count=1 -v -timeout 20m ./cmd/keyferry
+
+record-answers: deps-test ## record the API answers and the flags of commit OLD in testdata/answers, which make test compares with; in 3 minutes
+	@test -n "$(OLD)" || { echo "say which commit: make record-answers OLD=b7f3075"; exit 2; }
+	rm -rf bin/old && mkdir -p bin/old && git archive $(OLD) | tar -x -C bin/old --exclude='*_test.go'
+	cp cmd/keyferry/recorded_flags_test.go bin/old/cmd/keyferry
+	cd bin/old && KEYFERRY_RECORD_FLAGS=$(CURDIR)/testdata/answers/$(OLD)/flags.txt $(GO) test -count=1 ./cmd/keyferry
+	cd bin/old && $(GO) build -buildvcs=false -ldflags "-X main.built=$(OLD)" -o ../keyferry-old ./cmd/keyferry && rm -rf ../old
+	KEYFERRY_RECORD=$(OLD) KEYFERRY_OLD=$(CURDIR)/bin/keyferry-old $(GO) test -run '^TestRecordAnswers$$' -count=1 -timeout 30m ./cmd/keyferry
 
 # The roots are built once, from Debian's mirror. Remove them to get current ones.
 DEBIAN ?= bookworm trixie

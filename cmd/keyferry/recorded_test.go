@@ -1,0 +1,179 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+)
+
+// answersDir has a directory for each of recordedCommits. See its README.md.
+const answersDir = "../../testdata/answers"
+
+// recordedCommits are the programs whose answers must still hold, oldest first.
+var recordedCommits = []string{"b7f3075", "b2e9777"}
+
+// corrections are the recorded facts that no longer hold, on purpose.
+var corrections = []struct{ step, fact, reason string }{
+	{"GET /cluster/stolen: one node", "$[].held[].key.stored_since time", unchangedKey},
+	{"keyferry cluster stolen", "$[].held[].key.stored_since time", unchangedKey},
+}
+
+const unchangedKey = "the field is omitted until the names or certificates of a key change, and b7f3075 also set it for a new key"
+
+// onlyErrors are the routes that no step calls successfully, with the reason.
+var onlyErrors = map[string]string{
+	"DELETE /policies/:act":     "a policy covers its own removal, which the last approval carries out",
+	"POST /people/:name/unlock": "a lock takes ten wrong passwords, with growing pauses between them",
+}
+
+// TestRecordedAnswers runs one scenario through every route of the API, and compares the answers with those of earlier programs.
+func TestRecordedAnswers(t *testing.T) {
+	t.Parallel()
+	s := newScenario(t, recordedCommits)
+	s.want = recording{}
+	for _, commit := range recordedCommits {
+		for step, facts := range readRecording(t, filepath.Join(answersDir, commit, "answers.txt")) {
+			s.want[step] = append(s.want[step], facts...)
+		}
+	}
+	for _, c := range corrections {
+		if !slices.Contains(s.want[c.step], c.fact) {
+			t.Errorf("the correction of %q in step %q corrects nothing that is recorded", c.fact, c.step)
+		}
+		s.want[c.step] = without(s.want[c.step], []string{c.fact})
+	}
+	s.run()
+
+	for _, step := range without(slices.Sorted(maps.Keys(s.want)), slices.Collect(maps.Keys(s.got))) {
+		t.Errorf("the recorded step %q did not run", step)
+	}
+	t.Run("every route", func(t *testing.T) {
+		for _, route := range s.routes {
+			calls := slices.DeleteFunc(slices.Clone(s.exchanges), func(e exchange) bool { return e.Method+" "+e.Route != route })
+			succeeds := slices.ContainsFunc(calls, func(e exchange) bool { return e.Status < 300 })
+			switch reason, listed := onlyErrors[route]; {
+			case len(calls) == 0:
+				t.Errorf("no step calls %s", route)
+			case succeeds == listed:
+				t.Errorf("%s succeeds in a step: %t; is in onlyErrors: %t", route, succeeds, listed)
+			case listed:
+				t.Logf("%s has only steps with errors: %s", route, reason)
+			}
+		}
+	})
+	t.Run("headers", func(t *testing.T) {
+		for _, e := range s.exchanges {
+			if got := e.Header.Get("Cache-Control"); got != "no-store" {
+				t.Errorf("%s: Cache-Control is %q", e.name(), got)
+			}
+			if got := e.Header.Get("Content-Type"); e.Status >= 400 && got != "application/json" {
+				t.Errorf("%s: the error has the Content-Type %q", e.name(), got)
+			}
+		}
+	})
+}
+
+// TestRecordAnswers is "make record-answers". It runs the scenario at several speeds against the program of
+// a commit, and saves the facts that held each time and that no earlier recording has.
+func TestRecordAnswers(t *testing.T) {
+	commit, program := os.Getenv("KEYFERRY_RECORD"), os.Getenv("KEYFERRY_OLD")
+	if commit == "" {
+		t.Skip("only for make record-answers")
+	}
+	position := slices.Index(recordedCommits, commit)
+	if position < 0 {
+		t.Fatalf("%s is not in recordedCommits", commit)
+	}
+	var mu sync.Mutex
+	var common recording
+	if !t.Run("runs", func(t *testing.T) {
+		for _, pause := range []time.Duration{100, 10, 0} {
+			t.Run(fmt.Sprint(pause*time.Millisecond), func(t *testing.T) {
+				t.Parallel()
+				s := newScenario(t, recordedCommits[:position+1])
+				s.program, s.pause = program, pause*time.Millisecond
+				s.run()
+				mu.Lock()
+				defer mu.Unlock()
+				if common == nil {
+					common = s.got
+				}
+				for step, facts := range common {
+					if facts[0] != s.got[step][0] {
+						t.Errorf("%s: the answer is sometimes %q and sometimes %q", step, facts[0], s.got[step][0])
+					}
+					common[step] = without(facts, without(facts, s.got[step]))
+				}
+			})
+		}
+	}) {
+		return
+	}
+	for _, earlier := range recordedCommits[:position] {
+		for step, facts := range readRecording(t, filepath.Join(answersDir, earlier, "answers.txt")) {
+			known := func(fact string) bool { return slices.Contains(facts, fact) || implied(fact, facts) }
+			if common[step] = slices.DeleteFunc(common[step], known); len(common[step]) == 0 {
+				delete(common, step)
+			}
+		}
+	}
+	common.write(t, filepath.Join(answersDir, commit, "answers.txt"))
+}
+
+// A scenario is one run of the steps in recorded_steps_test.go.
+type scenario struct {
+	t       *testing.T
+	commits []string      // whose routes the program has
+	routes  []string      // of these commits, such as "GET /slots/:label/sync"
+	program string        // path of an earlier program; empty for the current one
+	pause   time.Duration // before each step that should succeed
+
+	want      recording // nil while recording
+	got       recording
+	exchanges []exchange      // one for each step of the API, in order
+	probed    map[string]bool // routes that have been sent malformed bodies
+	patience  time.Duration   // how long a read is repeated
+}
+
+func newScenario(t *testing.T, commits []string) *scenario {
+	s := &scenario{t: t, commits: commits, got: recording{}, probed: map[string]bool{}, patience: time.Minute}
+	for _, commit := range commits {
+		s.routes = append(s.routes, slices.Sorted(maps.Keys(readRecording(t, filepath.Join(answersDir, commit, "routes.txt"))))...)
+	}
+	return s
+}
+
+// has reports whether the program has the routes that a commit added.
+func (s *scenario) has(commit string) bool { return slices.Contains(s.commits, commit) }
+
+// check compares the facts of a step with the recording. Nodes learn of changes a moment later, so a read
+// is repeated until its facts hold. observe also returns the answer, for the error message.
+func (s *scenario) check(step string, read bool, observe func() (facts []string, answer []byte)) {
+	s.t.Helper()
+	if _, ok := s.got[step]; ok {
+		s.t.Fatalf("two steps are named %q", step)
+	}
+	want, recorded := s.want[step]
+	var answer []byte
+	holds := await.Within(s.patience, func() bool {
+		s.got[step], answer = observe()
+		return !read || len(without(want, s.got[step])) == 0
+	})
+	if !holds {
+		s.patience = 2 * time.Second // the test has failed, so list the other differences quickly
+	}
+	if lost := without(want, s.got[step]); len(lost) > 0 {
+		s.t.Errorf("%s\nno longer true:\n\t%s\nanswer: %s\n\t%.1500q", step, strings.Join(lost, "\n\t"), s.got[step][0], answer)
+	}
+	if s.want != nil && !recorded {
+		s.t.Errorf("the step %q is not recorded: run make record-answers", step)
+	}
+}
