@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-to
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -93,6 +93,9 @@ RACE_NODES := TestTravel|TestDeletionsFollow|TestWithoutQuorum|TestRestart
 test-race-nodes:
 	@for name in $(subst |, ,$(RACE_NODES)); do grep -q "^func $$name(" node/*_test.go || { echo "RACE_NODES: there is no $$name"; exit 1; }; done
 	$(GO_TEST) $(RACE) -run '^($(RACE_NODES))$$' ./node
+
+test-client: deps-test ## a client from oapi-codegen creates a key, moves a package and downloads a backup over HTTPS
+	KEYFERRY_CLIENT=1 $(GO) test -run '^TestRemote$$/^generated_client$$' -count=1 -v -timeout 20m ./cmd/keyferry
 
 # MinIO is not in Debian, so make test leaves this out.
 MINIO ?= bin/minio/bin/minio

@@ -163,7 +163,7 @@ func TestMessages(t *testing.T) {
 		want []string
 	}{
 		{"empty", nil, late, []string{"the file is empty"}},
-		{"text", []byte("Dear colleague,\n"), late, []string{"not a key synchronization package", `"Dear colleague,\n"`}},
+		{"text", []byte("Dear colleague,\n"), late, []string{"not a key synchronization package", "does not begin with"}},
 		{"CRLF", bytes.Replace(file, []byte("\n"), []byte("\r\n"), 1), late, []string{"CRLF", "binary"}},
 		{"newer", swapBytes("/1\n", "/3\n")(file), late, []string{"format version 3", "newer Keyferry", "update this node"}},
 		{"cut", file[:len(file)-7], w.opener("node3"), []string{w.header().ID, "cut short", "copy it again"}},

@@ -59,7 +59,8 @@ within 15 minutes, on any node.
 
 Changes that somebody has requested need your consent: name them with --agree. "keyferry
 custodians needs" shows their ids.`,
-		Args: cobra.NoArgs,
+		Args:    cobra.NoArgs,
+		PreRunE: a.requires(api.SetCustodianPassphrase.Operation), // passphrases are accepted only on the socket
 		RunE: func(c *cobra.Command, _ []string) error {
 			if as == "" {
 				return errors.New("name your account with --as")
@@ -179,7 +180,8 @@ func (a *app) custodianSetup() *cobra.Command {
 		Long: `Set the custodian passphrase of an account, so that it can share the codes of slots. The
 password of the account proves who you are. Nobody can reset the passphrase: if it is forgotten,
 --replace sets another one, and the account loses its shares of all slots.`,
-		Args: cobra.ExactArgs(1),
+		Args:    cobra.ExactArgs(1),
+		PreRunE: a.requires(api.SetCustodianPassphrase.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
 			password, err := a.secrets("Password of " + args[0])
 			if err != nil {
@@ -198,9 +200,10 @@ password of the account proves who you are. Nobody can reset the passphrase: if 
 
 func (a *app) custodianChange() *cobra.Command {
 	return a.dataFlag(&cobra.Command{
-		Use:   "change ACCOUNT",
-		Short: "Change a custodian passphrase (asks for the current one, then the new one)",
-		Args:  cobra.ExactArgs(1),
+		Use:     "change ACCOUNT",
+		Short:   "Change a custodian passphrase (asks for the current one, then the new one)",
+		Args:    cobra.ExactArgs(1),
+		PreRunE: a.requires(api.SetCustodianPassphrase.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
 			old, err := a.secrets("Current custodian passphrase")
 			if err != nil {

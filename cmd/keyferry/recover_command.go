@@ -46,6 +46,9 @@ docs/guides/lost-quorum.md.`,
 			if left.Obstacle != "" {
 				return fmt.Errorf("nothing was changed: %s", left.Obstacle)
 			}
+			if err := a.client().Check(api.ForceRecovery.Operation); err != nil {
+				return err
+			}
 			sentence, err := a.sentence(left.Sentence)
 			if err != nil {
 				return err

@@ -54,3 +54,8 @@ func keyArgs(_ *cobra.Command, args []string) (api.KeyRef, error) { return keyRe
 
 // keyRef returns the key that the arguments SLOT KEY name.
 func keyRef(args []string) api.KeyRef { return api.KeyRef{Slot: args[0], Key: args[1]} }
+
+// requires returns a check to run before a command asks for a secret: that it can call an operation at all.
+func (a *app) requires(op *api.Operation) runFunc {
+	return func(*cobra.Command, []string) error { return a.client().Check(op) }
+}

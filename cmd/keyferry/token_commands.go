@@ -58,6 +58,7 @@ The secret is printed once, alone on standard output, or written to --file. If a
 approval, the command fails after that, and the secret works once the request is approved.`,
 		Example: `  keyferry tokens create ansible --account alice --role crypto-officer=payments --file ansible.token`,
 		Args:    cobra.ExactArgs(1),
+		PreRunE: a.requires(api.CreateToken.Operation),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			q.Name = args[0]
 			if q.Roles, err = parseRoles(roles); err != nil {
@@ -222,7 +223,8 @@ func (a *app) personChangePassword() *cobra.Command {
 		Long: `Change the password of an account without a browser. This works only on a node. It asks for the
 current password, the new one and, if the account has them, a one-time password. The account's
 sessions end; its API tokens stay valid.`,
-		Args: cobra.ExactArgs(1),
+		Args:    cobra.ExactArgs(1),
+		PreRunE: a.requires(api.ChangePassword.Operation),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			q := api.ChangePasswordRequest{Credentials: api.Credentials{Account: args[0]}}
 			if q.Password, err = a.secretText("Current password of " + q.Account); err != nil {

@@ -193,6 +193,7 @@ var writing = map[string]string{
 	"identity PutRequest":        "as above",
 	"identity WriteCertificates": "as above",
 	"cmd/keyferry writeWhole":    "as above",
+	"cmd/keyferry createToken":   "as above",
 	"cmd/keyferry writeBundle":   "as above",
 
 	"internal/demo loadSecrets": "the demo",

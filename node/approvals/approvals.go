@@ -57,6 +57,7 @@ type View struct {
 	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
 	Stalled  string `json:"stalled,omitempty"`  // why it waits in vain, and what its requester can do
 
+	Approved  bool `json:"approved"`   // it has its approvals, and waits for the requester to repeat the action
 	Repeats   bool `json:"repeats"`    // the asker does it again once it is approved
 	Mine      bool `json:"mine"`       // asked for by who looks
 	Owned     bool `json:"-"`          // Mine, or asked for by one of their API tokens: they may withdraw it, but only the token can repeat it
@@ -109,6 +110,7 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 // those of another State than the approvers saw.
 func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
 	v := viewApproval(s, a, actor, node, now)
+	v.Approved = v.Ready()
 	v.Keys, v.From = askedKeys(s, a), a.From.Items()
 	if v.State == cluster.ApprovalWaiting {
 		v.Requires, v.Access = s.Requirements(a), new(whocan.Request(s, a))

@@ -1,0 +1,254 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// A workstation uses the demo over HTTPS, with the files of docs/guides/api.md in its directory.
+type workstation struct {
+	*testDemo
+	dir string
+}
+
+func (w workstation) file(name string) string { return filepath.Join(w.dir, name) }
+
+// run runs the command line against a node, with the token in a file. It has nothing on standard input.
+func (w workstation) run(t *testing.T, node int, token string, args ...string) (string, error) {
+	var out bytes.Buffer
+	args = append(slices.Clone(args), "--url", w.Nodes[node].WebConf, "--token-file", w.file(token), "--ca-file", w.file("owner.pem"))
+	err := newApp(strings.NewReader(""), &out, io.Discard).run(t.Context(), args)
+	return out.String(), err
+}
+
+func (w workstation) remote(t *testing.T, node int, args ...string) string {
+	t.Helper()
+	out, err := w.run(t, node, "ci.token", args...)
+	if err != nil {
+		t.Fatalf("keyferry %v on node %d: %v", args, node+1, err)
+	}
+	return out
+}
+
+func (w workstation) createToken(t *testing.T, name string) {
+	t.Helper()
+	w.must(t, 0, w.Admin.Password, "tokens", "create", name, "--account", w.Admin.User, "--file", w.file(name+".token"))
+}
+
+// command runs a program in the workstation's directory.
+func (w workstation) command(t *testing.T, env []string, program string, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), hsmtest.Tool(t, program), args...)
+	cmd.Dir, cmd.Env = w.dir, append(os.Environ(), env...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", program, err, out)
+	}
+}
+
+// wantKey waits until node2 has a key, and verifies the downloaded backup.
+func (w workstation) wantKey(t *testing.T, label, backup string) {
+	t.Helper()
+	w.waitCoverage(t, 1, label, coverage.Present, "node1", "node2")
+	w.must(t, 0, "", "backup", "verify", "--owner", w.file("owner.pem"), w.file(backup))
+}
+
+func TestRemote(t *testing.T) {
+	t.Parallel()
+	hsmtest.SoftHSMLibrary(t)
+	w := workstation{startDemo(t, t.TempDir(), hsmtest.Ports(t, 2*demoNodes)), t.TempDir()}
+	owner, err := os.ReadFile(w.CAFile)
+	if err = cmp.Or(err, os.WriteFile(w.file("owner.pem"), owner, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	in, typed := io.Pipe()
+	if err := newApp(in, &paper{typed: typed}, io.Discard).run(t.Context(), []string{"--socket", w.Nodes[0].Socket, "backup", "code"}); err != nil {
+		t.Fatal(err)
+	}
+	w.createToken(t, "ci")
+	for _, node := range []int{1, 0} { // the token and the slots are new, and another node knows them at once
+		w.remote(t, node, "slots", "create", "payments", "--sync", "automatic")
+		w.remote(t, node, "slots", "create", "offline-ca", "--sync", "manual")
+	}
+	t.Run("curl", w.testGuide)
+	t.Run("generated client", w.testGeneratedClient)
+	t.Run("files", w.testFiles)
+	t.Run("same output", w.testSameOutput)
+	t.Run("own writes", w.testOwnWrites)
+	t.Run("only on the node", w.testOnlyOnNode)
+	t.Run("without a majority", w.testWithoutMajority)
+}
+
+func (w workstation) testGuide(t *testing.T) {
+	hsmtest.Tool(t, "curl")
+	hsmtest.Tool(t, "jq")
+	guide, err := os.ReadFile("../../docs/guides/api.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	script := ""
+	for _, block := range regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllSubmatch(guide, -1) {
+		script += string(block[1])
+	}
+	w.remote(t, 0, "keys", "create", "offline-ca", "--label", "by-curl")
+	w.command(t, []string{"node1=" + w.Nodes[0].WebConf, "node2=" + w.Nodes[1].WebConf}, "bash", "-c", script)
+	w.wantKey(t, "by-curl", "backup.tar")
+}
+
+func (w workstation) testGeneratedClient(t *testing.T) {
+	if os.Getenv("KEYFERRY_CLIENT") == "" {
+		t.Skip(`compiling the generator takes minutes: run "make test-client"`)
+	}
+	source, err := filepath.Abs("testdata/generated-client")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.command(t, []string{"node1=" + w.Nodes[0].WebConf, "node2=" + w.Nodes[1].WebConf}, "sh", filepath.Join(source, "run.sh"))
+	w.wantKey(t, "by-client", "client.tar")
+}
+
+func (w workstation) testFiles(t *testing.T) {
+	w.remote(t, 0, "keys", "create", "offline-ca", "--label", "by-command")
+	w.remote(t, 0, "sync", "build", "--slot", "offline-ca", "--to", "node2", "-o", w.file("command.keyferry"))
+	w.remote(t, 1, "sync", "import", w.file("command.keyferry"))
+	w.remote(t, 1, "backup", "now", "--file", w.file("command.tar"))
+	w.wantKey(t, "by-command", "command.tar")
+	w.remote(t, 2, "audit", "export", "-o", w.file("audit.jsonl"))
+	w.must(t, 0, "", "audit", "verify", "--owner", w.file("owner.pem"), w.file("audit.jsonl"))
+	if out := w.remote(t, 2, "audit"); !strings.Contains(out, "API token ci.") {
+		t.Errorf("the audit log does not name the token:\n%s", out)
+	}
+}
+
+// testSameOutput compares commands until the two agree, because times and reports change in between.
+func (w workstation) testSameOutput(t *testing.T) {
+	for _, command := range []string{"slots", "coverage", "coverage -o json", "keys show payments root-ca", "people", "policies", "sync list", "ident list", "apps", "backup", "custody", "jobs"} {
+		args := strings.Fields(command)
+		w.settle(t, command+" prints the same remotely", func() bool { return w.remote(t, 1, args...) == w.must(t, 1, "", args...) })
+	}
+}
+
+func (w workstation) testOwnWrites(t *testing.T) {
+	for round := range 6 {
+		writer, reader := round%demoNodes, (round+1+round/demoNodes)%demoNodes
+		name := fmt.Sprint("app", round)
+		w.remote(t, writer, "apps", "add", name, "--slot", "payments")
+		w.remote(t, reader, "apps", "show", name)
+		w.remote(t, reader, "apps", "remove", name)
+		if _, err := w.keyferry(writer, "", "apps", "show", name); api.CodeOf(err) != api.NotFound {
+			t.Errorf("node %d still shows what node %d has removed: %v", writer+1, reader+1, err)
+		}
+	}
+
+	w.createToken(t, "brief")
+	if _, err := w.run(t, 2, "brief.token", "tokens", "revoke", "brief"); err != nil {
+		t.Fatal(err)
+	}
+	for node := range demoNodes {
+		if _, err := w.run(t, node, "brief.token", "status"); api.CodeOf(err) != api.Unauthenticated {
+			t.Errorf("a revoked token on node %d: %v", node+1, err)
+		}
+	}
+}
+
+// testOnlyOnNode wants the refusal before any question, which would fail for lack of input.
+func (w workstation) testOnlyOnNode(t *testing.T) {
+	for _, command := range []string{
+		"init", "unseal", "first-code", "reload", "support-bundle", "forecast --check", "cluster invite node4", "cluster leave", "people add zoe",
+		"people change-password admin", "tokens create more --account admin", "custodians setup admin", "custodians change admin",
+		"slots contribute --as admin", "backup code --replace", "signing add build --slot payments",
+	} {
+		if _, err := w.run(t, 0, "ci.token", strings.Fields(command)...); err == nil || !strings.Contains(err.Error(), "on the node, without --url") {
+			t.Errorf("%s: %v", command, err)
+		}
+	}
+}
+
+func (w workstation) testWithoutMajority(t *testing.T) {
+	for _, n := range w.Nodes[1:] {
+		syscall.Kill(n.PID, syscall.SIGKILL)
+	}
+	w.settle(t, "node1 says that it has no majority", func() bool {
+		var s api.Status
+		return json.Unmarshal([]byte(w.remote(t, 0, "status", "-o", "json")), &s) == nil && !s.Quorum
+	})
+	w.command(t, nil, "bash", "-c", `curl -sSf -D - --cacert owner.pem -H "Authorization: Bearer $(cat ci.token)" $0/api/v1/slots | grep -i '^keyferry-stale: true'`, w.Nodes[0].WebConf)
+	if _, err := w.run(t, 1, "ci.token", "status"); err == nil || !strings.Contains(err.Error(), "cannot be reached") {
+		t.Errorf("a dead node: %v", err)
+	}
+}
+
+func TestFindToken(t *testing.T) {
+	const token = "kfa_ABCDEFGHIJKLMNOPQRSTUVW234"
+	utf16 := "\xff\xfe" + strings.Join(strings.Split(token+"\r\n", ""), "\x00") + "\x00"
+	for _, text := range []string{token, token + "\n", "\ufeff" + token + "\r\n", utf16, "Bearer " + token, "export KEYFERRY_TOKEN='" + token + "'\n", `{"secret": "` + token + `"}`} {
+		if got, err := findToken([]byte(text), "the file"); got != token || err != nil {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+	for text, want := range map[string]string{"": "no API token", "hunter2": "no API token", token + "\n" + token + "5": "several"} {
+		if _, err := findToken([]byte(text), "the file"); err == nil || !strings.Contains(err.Error(), want) || text != "" && strings.Contains(err.Error(), text) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+// TestRemoteMistakes uses a stand-in for an older node, which leads to its login page.
+func TestRemoteMistakes(t *testing.T) {
+	older := httptest.NewUnstartedServer(http.RedirectHandler("/login", http.StatusSeeOther))
+	older.Config.ErrorLog = log.New(io.Discard, "", 0)
+	older.StartTLS()
+	defer older.Close()
+	plain := httptest.NewServer(http.NotFoundHandler())
+	defer plain.Close()
+	ca := filepath.Join(t.TempDir(), "ca.der")
+	if err := os.WriteFile(ca, older.Certificate().Raw, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	const secret = "kfa_SESAME"
+	for _, c := range []struct{ env, flags, want string }{
+		{"", "--url " + older.URL, "needs an API token"},
+		{"", "--token-file x", "need --url"},
+		{"", "--url " + older.URL + " --socket x", "not both"},
+		{"", "--url " + older.URL + " --token-file " + secret, "not the token itself"},
+		{"", "--url " + older.URL + " --token-file " + ca, "contains no API token"},
+		{"KEYFERRY_URL=" + older.URL, "", "needs an API token"},
+		{"KEYFERRY_URL=" + older.URL, "--socket /nonexistent/socket", "no daemon answers"},
+		{"KEYFERRY_URL=" + older.URL + " KEYFERRY_SOCKET=x", "", "both KEYFERRY_URL and KEYFERRY_SOCKET"},
+		{"KEYFERRY_TOKEN=" + secret, "--url " + older.URL, "give --ca-file"},
+		{"KEYFERRY_TOKEN=" + secret, "--url " + older.URL + " --ca-file go.mod", "the CA file"},
+		{"KEYFERRY_TOKEN=" + secret, "--url " + plain.URL, "must start with https://"},
+		{"KEYFERRY_TOKEN=" + secret, "--url " + plain.Listener.Addr().String(), "does not speak HTTPS"},
+		{"KEYFERRY_TOKEN=" + secret, "--url " + older.URL + "/coverage", "must not name a page"},
+		{"KEYFERRY_TOKEN=" + secret, "--url https://ci:" + secret + "@" + older.Listener.Addr().String(), "must not contain a user"},
+		{"KEYFERRY_TOKEN=" + secret + " KEYFERRY_CA_FILE=" + ca, "--url " + older.URL + "/api/v1/", "upgrade the node"},
+	} {
+		t.Run(c.want, func(t *testing.T) {
+			for setting := range strings.FieldsSeq(c.env) {
+				name, value, _ := strings.Cut(setting, "=")
+				t.Setenv(name, value)
+			}
+			err := newApp(nil, io.Discard, io.Discard).run(t.Context(), strings.Fields("status "+c.flags))
+			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), secret) {
+				t.Errorf("%s keyferry status %s: %v", c.env, c.flags, err)
+			}
+		})
+	}
+}
