@@ -196,8 +196,9 @@ screenshots: deps-test ## pictures of the pages to screenshots/, and the one in 
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 	cp screenshots/coverage-light-1440.png docs/coverage.png
 
-docs: ## write the OpenAPI document and docs/api, docs/settings.md, and the table of kinds in docs/guides/notifications.md
+docs: ## write the OpenAPI document, docs/api and the API's table of permissions, docs/settings.md, and the table of kinds in docs/guides/notifications.md
 	$(GO) test ./internal/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
+	$(GO) test ./internal/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
 	$(GO) test ./internal/config -run '^TestSettingsReference$$' -count=1 -update
 	$(GO) test ./webconf/situation -run '^TestGuideHasAllKinds$$' -count=1 -update
 

@@ -13,7 +13,7 @@ var exampleCode = []byte("example-code")
 // cluster has no majority.
 var ActivateSlot = declare[slots.View](Spec{
 	Name: "ActivateSlot", Summary: "Open a slot on this node",
-	Method: post, Path: "/slots/:label/activate", May: cluster.MayActivate, Reach: Network,
+	Method: post, Path: "/slots/:slot/activate", May: cluster.MayActivate, Reach: Network,
 }, CodeRequest{SlotRef: exampleSlot, Code: exampleCode})
 
 // A CodeRequest has the authentication code of a slot.
@@ -51,14 +51,14 @@ type SlotCode struct {
 // backed up while the slot is closed.
 var GetUnsavedKeys = declare[backups.Unsaved](Spec{
 	Name: "GetUnsavedKeys", Summary: "List the keys of a slot that need a backup",
-	Method: get, Path: "/slots/:label/unsaved", May: cluster.MayActivate, Reach: Network,
+	Method: get, Path: "/slots/:slot/unsaved", May: cluster.MayActivate, Reach: Network,
 }, exampleSlot)
 
 // DeactivateSlot closes a manual or shared slot on this node until it is activated again. Sessions that
 // applications have opened continue.
 var DeactivateSlot = declare[DeactivateSlotResponse](Spec{
 	Name: "DeactivateSlot", Summary: "Close a slot on this node",
-	Method: post, Path: "/slots/:label/deactivate", May: cluster.MayActivate, Reach: Network,
+	Method: post, Path: "/slots/:slot/deactivate", May: cluster.MayActivate, Reach: Network,
 }, DeactivateSlotRequest{SlotRef: exampleSlot, Backup: true})
 
 // DeactivateSlotRequest is the request of DeactivateSlot.
@@ -76,7 +76,7 @@ type DeactivateSlotResponse struct {
 // ChangeCode changes the code of a manual slot on this node. Open sessions of applications may break.
 var ChangeCode = declare[slots.View](Spec{
 	Name: "ChangeCode", Summary: "Change the code of a manual slot",
-	Method: post, Path: "/slots/:label/code", May: cluster.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/code", May: cluster.MayManageSlots, Reach: Network,
 }, ChangeCodeRequest{SlotRef: exampleSlot, Old: exampleCode, New: []byte("new-example-code")})
 
 // ChangeCodeRequest is the request of ChangeCode.
@@ -90,7 +90,7 @@ type ChangeCodeRequest struct {
 // LeaveCustody.
 var SetMode = declare[slots.View](Spec{
 	Name: "SetMode", Summary: "Change who has the code of a slot",
-	Method: post, Path: "/slots/:label/mode", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/mode", May: cluster.MayManageCodes, Reach: Network,
 }, SetModeRequest{SlotRef: exampleSlot, Mode: cluster.Generated, Old: exampleCode})
 
 // SetModeRequest is the request of SetMode.
@@ -109,20 +109,20 @@ type SetModeRequest struct {
 // Keyferry get the new one.
 var RotateCode = declare[slots.View](Spec{
 	Name: "RotateCode", Summary: "Replace a generated code",
-	Method: post, Path: "/slots/:label/rotate", May: cluster.MayTendCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/rotate", May: cluster.MayTendCodes, Reach: Network,
 }, exampleSlot)
 
 // TryCode logs in to this node's token once with the stored code, as after a restart. It fails if the
 // token refuses the code.
 var TryCode = declare[slots.View](Spec{
 	Name: "TryCode", Summary: "Check a stored code",
-	Method: post, Path: "/slots/:label/try", May: cluster.MayTendCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/try", May: cluster.MayTendCodes, Reach: Network,
 }, exampleSlot)
 
 // SetRotation sets how often all nodes replace their generated codes of a slot.
 var SetRotation = declare[SetRotationResponse](Spec{
 	Name: "SetRotation", Summary: "Replace generated codes regularly",
-	Method: post, Path: "/slots/:label/rotation", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/rotation", May: cluster.MayManageCodes, Reach: Network,
 }, SetRotationRequest{SlotRef: exampleSlot, Days: 90})
 
 // SetRotationRequest is the request of SetRotation.

@@ -43,7 +43,7 @@ type ListKeylessCertificatesRequest struct {
 // only nodes that have all of them count.
 var WaitForKeys = declare[Either[coverage.Readiness, coverage.Readinesses]](Spec{
 	Name: "WaitForKeys", Summary: "Wait until keys are on enough nodes",
-	Method: get, Path: "/slots/:label/keys/ready", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/ready", May: cluster.MayView, Reach: Network,
 }, WaitForKeysRequest{SlotRef: exampleSlot, Labels: []string{"root-ca"}, Nodes: 2, Wait: 30})
 
 // WaitForKeysRequest is the request of WaitForKeys.
@@ -59,7 +59,7 @@ type WaitForKeysRequest struct {
 // reported as missing on nodes or in backups. The status is 204 if the key has disappeared meanwhile.
 var AcceptKey = declare[*coverage.KeyCoverage](Spec{
 	Name: "AcceptKey", Summary: "Accept that a key stays in its HSM",
-	Method: post, Path: "/slots/:label/key/:fingerprint/accept", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/accept", May: cluster.MayManageKeys, Reach: Network,
 }, AcceptKeyRequest{exampleKey, "The root stays on node1."})
 
 // AcceptKeyRequest is the request of AcceptKey.
@@ -71,5 +71,5 @@ type AcceptKeyRequest struct {
 // ReportKeyAgain reverses AcceptKey. The status is 204 if the key has disappeared meanwhile.
 var ReportKeyAgain = declare[*coverage.KeyCoverage](Spec{
 	Name: "ReportKeyAgain", Summary: "Report an accepted key again",
-	Method: post, Path: "/slots/:label/key/:fingerprint/report-again", May: cluster.MayManageKeys, Reach: Network, Lenient: true,
+	Method: post, Path: "/slots/:slot/key/:key/report-again", May: cluster.MayManageKeys, Reach: Network, Lenient: true,
 }, exampleKey)

@@ -15,7 +15,7 @@ var ListHeldCodes = declare[[]custody.HeldCode](Spec{
 // GetCustody returns the custodians of a slot.
 var GetCustody = declare[Custody](Spec{
 	Name: "GetCustody", Summary: "Get the custodians of a slot",
-	Method: get, Path: "/slots/:label/custody", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/custody", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
 // Custody says who shares the newest code of a slot.
@@ -33,7 +33,7 @@ type Custody struct {
 // once enough of them have entered their passphrases. Tokens in manual mode need PrepareCustody first.
 var SetCustody = declare[Custody](Spec{
 	Name: "SetCustody", Summary: "Set the custodians of a slot",
-	Method: post, Path: "/slots/:label/custody", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/custody", May: cluster.MayManageCodes, Reach: Network,
 }, SetCustodyRequest{SlotRef: exampleSlot, Threshold: 2, Holders: []string{"alice", "bob", "carol"}})
 
 // SetCustodyRequest is the request of SetCustody.
@@ -49,20 +49,20 @@ type SetCustodyRequest struct {
 // can replace it. The node keeps it in memory for up to an hour.
 var PrepareCustody = declare[Custody](Spec{
 	Name: "PrepareCustody", Summary: "Enter the current code for new custodians",
-	Method: post, Path: "/slots/:label/prepare", May: cluster.MayActivate, Reach: Network,
+	Method: post, Path: "/slots/:slot/prepare", May: cluster.MayActivate, Reach: Network,
 }, CodeRequest{SlotRef: exampleSlot, Code: exampleCode})
 
 // WithdrawCustody cancels a new shared code that no token has taken yet.
 var WithdrawCustody = declare[Custody](Spec{
 	Name: "WithdrawCustody", Summary: "Cancel a new shared code",
-	Method: post, Path: "/slots/:label/custody/withdraw", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/custody/withdraw", May: cluster.MayManageCodes, Reach: Network,
 }, exampleSlot)
 
 // LeaveCustody asks the custodians of a slot to agree that this node's token gets a code of its own again.
 // The change is made once enough of them have agreed to the request in the response.
 var LeaveCustody = declare[Custody](Spec{
 	Name: "LeaveCustody", Summary: "Ask custodians to agree to another mode",
-	Method: post, Path: "/slots/:label/custody/leave", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/custody/leave", May: cluster.MayManageCodes, Reach: Network,
 }, LeaveCustodyRequest{SlotRef: exampleSlot, Mode: cluster.Generated})
 
 // LeaveCustodyRequest is the request of LeaveCustody.

@@ -10,7 +10,7 @@
 //
 // A request is a struct. The tag of each field says where it is sent:
 //
-//	Slot  string    `path:"label" json:"-"`           // in the path, for :label
+//	Slot  string    `path:"slot" json:"-"`           // in the path, for :slot
 //	Wait  uint64    `query:"wait" json:"-"`           // in the query: string, []string, bool or uint64
 //	Level int       `json:"level,omitzero"`           // in the JSON body
 //	File  io.Reader `body:"application/jose" json:"-"` // as the body

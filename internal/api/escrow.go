@@ -61,7 +61,7 @@ type EscrowKeyRef struct {
 // once the response or GetEscrow shows it as verified.
 var EscrowKey = declare[escrow.View](Spec{
 	Name: "EscrowKey", Summary: "Put a key into escrow",
-	Method: post, Path: "/slots/:label/key/:fingerprint/escrow", May: cluster.MayManageKeys, Reach: Network, Lenient: true,
+	Method: post, Path: "/slots/:slot/key/:key/escrow", May: cluster.MayManageKeys, Reach: Network, Lenient: true,
 }, exampleKey)
 
 // RecoverEscrowedKey imports a key from escrow into a slot of this node, by default the one where it

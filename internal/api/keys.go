@@ -13,7 +13,7 @@ import (
 // GetKey returns a key with its state on each node, its certificates and its newest backup.
 var GetKey = declare[GetKeyResponse](Spec{
 	Name: "GetKey", Summary: "Get a key",
-	Method: get, Path: "/slots/:label/key/:fingerprint", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key", May: cluster.MayView, Reach: Network,
 }, exampleKey)
 
 // GetKeyResponse is the response of GetKey.
@@ -28,14 +28,14 @@ type GetKeyResponse struct {
 // escrow or on removed tokens.
 var GetKeyAccess = declare[whocan.Answer](Spec{
 	Name: "GetKeyAccess", Summary: "Show who can use a key",
-	Method: get, Path: "/slots/:label/key/:fingerprint/access", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key/access", May: cluster.MayView, Reach: Network,
 }, exampleKey)
 
 // ListKeyTypes returns the types of keys that this node's token can create. The slot must be
 // active on this node.
 var ListKeyTypes = declare[[]issuing.KeyType](Spec{
 	Name: "ListKeyTypes", Summary: "List the types of keys that a token can create",
-	Method: get, Path: "/slots/:label/keys/types", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/types", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
 // CreateKey creates a key pair on this node's token. A slow HSM can take minutes, and continues if
@@ -43,7 +43,7 @@ var ListKeyTypes = declare[[]issuing.KeyType](Spec{
 // before you rely on it.
 var CreateKey = declare[issuing.Created](Spec{
 	Name: "CreateKey", Summary: "Create a key",
-	Method: post, Path: "/slots/:label/keys", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/keys", May: cluster.MayManageKeys, Reach: Network,
 }, CreateKeyRequest{exampleSlot, issuing.NewKey{Type: "ec-p384", Label: "root-ca"}})
 
 // CreateKeyRequest is the request of CreateKey.
@@ -56,7 +56,7 @@ type CreateKeyRequest struct {
 // belongs to this node's token, so send both requests to the same node.
 var GetTransportKey = declare[GetTransportKeyResponse](Spec{
 	Name: "GetTransportKey", Summary: "Get the public key for importing private keys",
-	Method: get, Path: "/slots/:label/keys/receiver", May: cluster.MayManageKeys, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/receiver", May: cluster.MayManageKeys, Reach: Network,
 }, exampleSlot)
 
 // GetTransportKeyResponse is the response of GetTransportKey.
@@ -69,7 +69,7 @@ type GetTransportKeyResponse struct {
 // binary values of the example are placeholders.
 var ImportKey = declare[issuing.Created](Spec{
 	Name: "ImportKey", Summary: "Import a wrapped private key",
-	Method: post, Path: "/slots/:label/keys/import", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/keys/import", May: cluster.MayManageKeys, Reach: Network,
 }, ImportKeyRequest{exampleSlot, issuing.BroughtKey{
 	NewKey:  issuing.NewKey{Label: "www"},
 	Carried: hsm.Carried{Ephemeral: []byte("example-point"), PackageKey: []byte("example-package-key"), Blob: []byte("example-blob")},
@@ -86,7 +86,7 @@ type ImportKeyRequest struct {
 // certificates. Other nodes follow if the keys of the slot are copied automatically or after release.
 var RenameKey = declare[KeyChange](Spec{
 	Name: "RenameKey", Summary: "Rename a key",
-	Method: post, Path: "/slots/:label/key/:fingerprint/rename", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/rename", May: cluster.MayManageKeys, Reach: Network,
 }, RenameKeyRequest{exampleKey, inventory.NewNames{Label: "root-ca-2026"}})
 
 // RenameKeyRequest is the request of RenameKey.
@@ -107,7 +107,7 @@ type KeyChange struct {
 // keep it, and it is not copied back before RestoreRemovedKeys.
 var RemoveKey = declare[KeyChange](Spec{
 	Name: "RemoveKey", Summary: "Remove a key from one node",
-	Method: post, Path: "/slots/:label/key/:fingerprint/remove", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/remove", May: cluster.MayManageKeys, Reach: Network,
 }, RemoveKeyRequest{KeyRef: exampleKey, Name: "root-ca"})
 
 // RemoveKeyRequest is the request of RemoveKey.
@@ -121,7 +121,7 @@ type RemoveKeyRequest struct {
 // ListDestroyedKeys shows the progress. Only a backup or escrow can restore the key.
 var DestroyKey = declare[cluster.Destruction](Spec{
 	Name: "DestroyKey", Summary: "Destroy a key on every node",
-	Method: post, Path: "/slots/:label/key/:fingerprint/destroy", May: cluster.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/destroy", May: cluster.MayManageKeys, Reach: Network,
 }, DestroyKeyRequest{KeyRef: exampleKey, Label: "root-ca", Reason: "The CA has been retired."})
 
 // DestroyKeyRequest is the request of DestroyKey.

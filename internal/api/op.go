@@ -41,7 +41,7 @@ type Spec struct {
 	Name    string // of its variable, and its operationId
 	Summary string // one line, in the imperative
 	Method  string
-	Path    string // after Prefix, with parameters such as :label
+	Path    string // after Prefix, with parameters such as :slot
 
 	// May is the permission that the caller needs: for the slot in the path, or for any slot if
 	// the path names none. The cluster decides again when it applies a change.
@@ -78,8 +78,12 @@ type Op[Q, A any] struct{ *Operation }
 
 var operations []*Operation
 
-// Operations returns all operations, ordered by file and then as declared.
-func Operations() []*Operation { return slices.Clone(operations) }
+// Operations returns all operations, ordered by path and method.
+func Operations() []*Operation {
+	return slices.SortedFunc(slices.Values(operations), func(a, b *Operation) int {
+		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Method, b.Method))
+	})
+}
 
 // declare adds an operation to the table. The example is a realistic request, for the documentation.
 func declare[A, Q any](s Spec, example Q) Op[Q, A] {

@@ -55,7 +55,7 @@ type CreateSlotResponse struct {
 // RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
 var RemoveSlot = declare[slots.Leaving](Spec{
 	Name: "RemoveSlot", Summary: "Remove a slot from this node",
-	Method: post, Path: "/slots/:label/remove", May: cluster.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/remove", May: cluster.MayManageSlots, Reach: Network,
 }, RemoveSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // RemoveSlotRequest is the request of RemoveSlot.
@@ -68,7 +68,7 @@ type RemoveSlotRequest struct {
 // returns it. No token and no key is deleted.
 var ForgetSlot = declare[[]slots.Removed](Spec{
 	Name: "ForgetSlot", Summary: "Forget the guards of removed tokens",
-	Method: post, Path: "/slots/:label/forget", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/forget", May: cluster.MayManageCodes, Reach: Network,
 }, ForgetSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
 // ForgetSlotRequest is the request of ForgetSlot.
@@ -81,7 +81,7 @@ type ForgetSlotRequest struct {
 // keys are copied to or from that token.
 var AdmitToken = declare[cluster.Seat](Spec{
 	Name: "AdmitToken", Summary: "Admit a token to a slot",
-	Method: post, Path: "/slots/:label/admit", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/admit", May: cluster.MayManageCodes, Reach: Network,
 }, AdmitTokenRequest{SlotRef: exampleSlot, Node: "node2"})
 
 // AdmitTokenRequest is the request of AdmitToken.
@@ -93,7 +93,7 @@ type AdmitTokenRequest struct {
 // SetLevel sets the security level of a node's token. A key is never copied to a token of a lower level.
 var SetLevel = declare[cluster.Seat](Spec{
 	Name: "SetLevel", Summary: "Set the security level of a token",
-	Method: post, Path: "/slots/:label/level", May: cluster.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/level", May: cluster.MayManageCodes, Reach: Network,
 }, SetLevelRequest{SlotRef: exampleSlot, Node: "node2", Level: 3})
 
 // SetLevelRequest is the request of SetLevel.
@@ -107,26 +107,26 @@ type SetLevelRequest struct {
 // active. The test restarts the token's module and leaves nothing on the token.
 var TestSlot = declare[modules.SlotTest](Spec{
 	Name: "TestSlot", Summary: "Test what the HSM allows",
-	Method: post, Path: "/slots/:label/test", May: cluster.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/test", May: cluster.MayManageSlots, Reach: Network,
 }, exampleSlot)
 
 // GetSlotAccess returns who can use or obtain the keys of a slot, also of a removed one.
 var GetSlotAccess = declare[whocan.Answer](Spec{
 	Name: "GetSlotAccess", Summary: "Show who can use the keys of a slot",
-	Method: get, Path: "/slots/:label/access", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/access", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
 // GetSlotUses returns what a slot may be used for, and by which accounts.
 var GetSlotUses = declare[cluster.Partition](Spec{
 	Name: "GetSlotUses", Summary: "Get the uses of a slot",
-	Method: get, Path: "/slots/:label/uses", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/uses", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSlotUses changes what a slot may be used for, and by which accounts. Fields that are left out
 // stay as they are. Programs that use the token through PKCS#11 are not restricted.
 var SetSlotUses = declare[cluster.Partition](Spec{
 	Name: "SetSlotUses", Summary: "Change the uses of a slot",
-	Method: put, Path: "/slots/:label/uses", May: cluster.MayManageCodes, Reach: Network,
+	Method: put, Path: "/slots/:slot/uses", May: cluster.MayManageCodes, Reach: Network,
 }, SetSlotUsesRequest{SlotRef: exampleSlot, Name: new("Payments 2026"), Uses: &[]string{"new-other", "other"}})
 
 // SetSlotUsesRequest is the request of SetSlotUses.
@@ -142,14 +142,14 @@ type SetSlotUsesRequest struct {
 // GetSyncPolicy returns how the keys of a slot are synchronized, and how many are missing on nodes.
 var GetSyncPolicy = declare[keysync.SlotSync](Spec{
 	Name: "GetSyncPolicy", Summary: "Get the synchronization policy of a slot",
-	Method: get, Path: "/slots/:label/sync", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/sync", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSyncPolicy changes how the keys of a slot are synchronized, and returns the same as GetSyncPolicy.
 // Fields that are left out stay as they are. A dry run returns what would happen to the keys instead.
 var SetSyncPolicy = declare[SetSyncPolicyResponse](Spec{
 	Name: "SetSyncPolicy", Summary: "Change the synchronization policy of a slot",
-	Method: put, Path: "/slots/:label/sync", May: cluster.MayManageSlots, Reach: Network,
+	Method: put, Path: "/slots/:slot/sync", May: cluster.MayManageSlots, Reach: Network,
 }, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(cluster.Automatic), Most: new(50)})
 
 // SetSyncPolicyRequest is the request of SetSyncPolicy.

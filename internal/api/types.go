@@ -52,13 +52,13 @@ type Page struct {
 
 // SlotRef names a slot.
 type SlotRef struct {
-	Slot string `path:"label" json:"-"` // The label of the slot.
+	Slot string `path:"slot" json:"-"` // The label of the slot.
 }
 
 // KeyRef names a key.
 type KeyRef struct {
-	Slot string `path:"label" json:"-"`       // The label of the slot.
-	Key  string `path:"fingerprint" json:"-"` // The fingerprint, label or ID of the key.
+	Slot string `path:"slot" json:"-"` // The label of the slot.
+	Key  string `path:"key" json:"-"`  // The fingerprint, label or ID of the key.
 }
 
 // NodeRef names a node.

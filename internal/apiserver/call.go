@@ -41,7 +41,7 @@ func (c *call) authorize(p cluster.Permission, slot string) error {
 }
 
 func (c *call) authorizeOperation(op *api.Operation) error {
-	return c.authorize(op.May, cmp.Or(c.http.Param("label"), cluster.AnySlot))
+	return c.authorize(op.May, cmp.Or(c.http.Param("slot"), cluster.AnySlot))
 }
 
 // situation returns the current state of the node and the cluster, with their problems.

@@ -146,7 +146,7 @@ func (c caller) send(t testing.TB, method, target string, body io.Reader, header
 func target(t testing.TB, op *api.Operation) string {
 	t.Helper()
 	path, err := op.Target(op.Example)
-	if err != nil || strings.Contains(op.Path, ":label") && !strings.Contains(path, "/payments") {
+	if err != nil || strings.Contains(op.Path, ":slot") && !strings.Contains(path, "/payments") {
 		t.Fatalf(`the example of %s needs all parameters of its path, and the slot "payments": %q, %v`, op.Name, path, err)
 	}
 	return path

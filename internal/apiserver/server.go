@@ -61,21 +61,11 @@ func New(cfg Config) *Server {
 
 func allRoutes() []route {
 	return slices.Concat(
-		jobRoutes(),
-		signRoutes(),
-		tokenRoutes(),
-		openAPIRoutes(),
-
-		// Nodes and people.
-		statusRoutes(), setupRoutes(), clusterRoutes(), settingsRoutes(), identityRoutes(),
-		peopleRoutes(), approvalRoutes(), auditRoutes(), notificationRoutes(),
-
-		// Slots and their codes.
-		hsmRoutes(), slotRoutes(), codeRoutes(), custodyRoutes(), applicationRoutes(), signingClientRoutes(),
-
-		// Keys and backups.
-		keyRoutes(), coverageRoutes(), certificateRoutes(), waitingRoutes(), packageRoutes(),
-		backupRoutes(), cardRoutes(), drillRoutes(), restoreRoutes(), escrowRoutes(),
+		applicationRoutes(), approvalRoutes(), auditRoutes(), backupRoutes(), cardRoutes(), certificateRoutes(),
+		clusterRoutes(), codeRoutes(), coverageRoutes(), custodyRoutes(), drillRoutes(), escrowRoutes(),
+		hsmRoutes(), identityRoutes(), jobRoutes(), keyRoutes(), notificationRoutes(), openAPIRoutes(),
+		packageRoutes(), peopleRoutes(), restoreRoutes(), settingsRoutes(), setupRoutes(), signingClientRoutes(),
+		signRoutes(), slotRoutes(), statusRoutes(), tokenRoutes(), waitingRoutes(),
 	)
 }
 

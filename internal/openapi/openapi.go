@@ -32,17 +32,18 @@ func Generate(root string, responses map[string]json.RawMessage) (*openapi3.T, e
 		Components: &openapi3.Components{
 			Schemas:         s.components,
 			SecuritySchemes: securitySchemes(),
-			Responses:       openapi3.ResponseBodies{"Error": {Value: s.errorResponse()}},
+			Responses:       openapi3.ResponseBodies{"Failure": {Value: s.errorResponse()}},
 		},
 	}
 	for _, op := range api.Operations() {
 		o := s.operation(op, responses[op.Name])
-		o.Responses.Set("default", &openapi3.ResponseRef{Ref: "#/components/responses/Error", Value: doc.Components.Responses["Error"].Value})
+		o.Responses.Set("default", &openapi3.ResponseRef{Ref: "#/components/responses/Failure", Value: doc.Components.Responses["Failure"].Value})
 		doc.AddOperation(Path(op), op.Method, o)
 		if doc.Tags.Get(o.Tags[0]) == nil {
 			doc.Tags = append(doc.Tags, &openapi3.Tag{Name: o.Tags[0]})
 		}
 	}
+	slices.SortFunc(doc.Tags, func(a, b *openapi3.Tag) int { return strings.Compare(a.Name, b.Name) })
 	return doc, s.err
 }
 

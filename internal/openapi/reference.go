@@ -19,8 +19,11 @@ func Reference(doc *openapi3.T) map[string]string {
 	pages := map[string]string{"types.md": typesPage(doc)}
 	var index strings.Builder
 	fmt.Fprintf(&index, "%s# API reference\n\n%s\n\n[The guide](../guides/api.md) has examples. Every node serves the OpenAPI document at `%s/openapi.json`.\n", generatedNote, doc.Info.Description, api.Prefix)
-	for _, op := range api.Operations() {
-		o := doc.Paths.Value(Path(op)).GetOperation(op.Method)
+	described := func(op *api.Operation) *openapi3.Operation { return doc.Paths.Value(Path(op)).GetOperation(op.Method) }
+	operations := api.Operations()
+	slices.SortStableFunc(operations, func(a, b *api.Operation) int { return cmp.Compare(described(a).Tags[0], described(b).Tags[0]) })
+	for _, op := range operations {
+		o := described(op)
 		file, title := o.Tags[0]+".md", tagTitle(o.Tags[0])
 		if pages[file] == "" {
 			pages[file] = fmt.Sprintf("%s# API: %s\n\nPaths start with `%s`. [The index](README.md) has the conventions and error codes.\n", generatedNote, title, api.Prefix)
@@ -29,7 +32,7 @@ func Reference(doc *openapi3.T) map[string]string {
 		pages[file] += operationSection(op, o)
 		fmt.Fprintf(&index, "| [%s](%s#%s) | `%s %s` |\n", o.Summary, file, strings.ToLower(o.OperationID), op.Method, Path(op))
 	}
-	errors := doc.Components.Responses["Error"].Value
+	errors := doc.Components.Responses["Failure"].Value
 	fmt.Fprintf(&index, "\n## Errors\n%s\n%s", *errors.Description, codeBlock(errors.Content[api.JSON].Example))
 	pages["README.md"] = index.String()
 	return pages

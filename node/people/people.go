@@ -78,7 +78,7 @@ func (a *Accounts) Account(name string) (cluster.Account, error) {
 // account, because people must enter their password to change that.
 func (a *Accounts) Other(actor cluster.Actor, name string) (cluster.Account, error) {
 	account, err := a.Account(name)
-	if err == nil && name == actor.Name {
+	if err == nil && actor.Kind == cluster.ByAccount && name == actor.Name {
 		err = &cluster.Error{Code: cluster.Conflict, Message: `this is your own account: change its login methods on the page "Your account"`}
 	}
 	return account, err
