@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-to
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client examples test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -96,6 +96,10 @@ test-race-nodes:
 
 test-client: deps-test ## a client from oapi-codegen creates a key, moves a package and downloads a backup over HTTPS
 	KEYFERRY_CLIENT=1 $(GO) test -run '^TestRemote$$/^generated_client$$' -count=1 -v -timeout 20m ./cmd/keyferry
+
+examples: deps-test ## take the missing responses in internal/openapi/examples.json from real nodes; delete one there to renew it
+	KEYFERRY_EXAMPLES=1 $(GO) test -run '^TestRecordedAnswers$$' -count=1 ./cmd/keyferry
+	$(MAKE) docs
 
 # MinIO is not in Debian, so make test leaves this out.
 MINIO ?= bin/minio/bin/minio

@@ -69,6 +69,7 @@ func TestRecordedAnswers(t *testing.T) {
 			}
 		}
 	})
+	t.Run("OpenAPI", s.checkOpenAPI)
 	t.Run("headers", func(t *testing.T) {
 		for _, e := range s.exchanges {
 			if got := e.Header.Get("Cache-Control"); got != "no-store" {
