@@ -70,7 +70,10 @@ func (s *scenario) checkOpenAPI(t *testing.T) {
 	}
 }
 
-func isJSON(h http.Header) bool { return strings.HasPrefix(h.Get("Content-Type"), api.JSON) }
+func isJSON(h http.Header) bool {
+	mediaType, _, _ := strings.Cut(h.Get("Content-Type"), ";")
+	return mediaType == api.JSON
+}
 
 // saveExamples keeps the examples that are there, so that the document does not change with each random ID.
 func saveExamples(t *testing.T, examples map[string]json.RawMessage) {

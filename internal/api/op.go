@@ -60,6 +60,9 @@ type Spec struct {
 
 	// Produces is the media type of a File response.
 	Produces string
+
+	// Resumable downloads support range and conditional requests.
+	Resumable bool
 }
 
 // An Operation is an Op of any types.

@@ -69,7 +69,7 @@ var GetPackage = declare[coverage.Staged](Spec{
 // It supports range requests. The caller needs the permission for the slot of the package.
 var DownloadPackage = declare[File](Spec{
 	Name: "DownloadPackage", Summary: "Download a package",
-	Method: get, Path: "/sync/packages/:digest/file", May: cluster.MaySynchronize, Reach: Network, Produces: "application/octet-stream",
+	Method: get, Path: "/sync/packages/:digest/file", May: cluster.MaySynchronize, Reach: Network, Produces: "application/octet-stream", Resumable: true,
 }, examplePackage)
 
 // HeadPackage returns the headers of DownloadPackage without the file.

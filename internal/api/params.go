@@ -14,9 +14,8 @@ type Param struct {
 	Name     string
 	InPath   bool
 	Required bool
+	Flag     bool // it is true whenever it is present
 	Field    reflect.StructField
-
-	flag bool // true whenever it is present
 }
 
 // readTags finds the fields of the request that are not sent as JSON.
@@ -27,7 +26,7 @@ func (o *Operation) readTags() {
 		}
 		if tag, ok := f.Tag.Lookup("query"); ok {
 			name, option, _ := strings.Cut(tag, ",")
-			o.Params = append(o.Params, Param{Name: name, Required: option == "required", Field: f, flag: option == "flag"})
+			o.Params = append(o.Params, Param{Name: name, Required: option == "required", Field: f, Flag: option == "flag"})
 		}
 		if mediaType, ok := f.Tag.Lookup("body"); ok {
 			o.Consumes, o.upload = mediaType, f.Index
@@ -81,7 +80,7 @@ func (o Op[Q, A]) ReadParams(q *Q, path func(name string) string, query url.Valu
 func (p Param) read(f reflect.Value, values []string) error {
 	switch {
 	case len(values) == 0:
-	case p.flag:
+	case p.Flag:
 		f.SetBool(true)
 	case f.Kind() == reflect.Slice:
 		f.Set(reflect.ValueOf(values))

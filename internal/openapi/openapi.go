@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -71,7 +72,8 @@ func (s *schemas) operation(op *api.Operation, response json.RawMessage) *openap
 }
 
 func (s *schemas) parameter(op *api.Operation, p api.Param) *openapi3.Parameter {
-	param := &openapi3.Parameter{Name: p.Name, In: openapi3.ParameterInQuery, Required: p.Required, Schema: s.of(p.Field.Type), Description: s.describeField(op.Request, p.Field)}
+	param := &openapi3.Parameter{Name: p.Name, In: openapi3.ParameterInQuery, Required: p.Required, AllowEmptyValue: p.Flag,
+		Schema: s.of(p.Field.Type), Description: s.describeField(op.Request, p.Field)}
 	if p.InPath {
 		param.In = openapi3.ParameterInPath
 	}
@@ -118,7 +120,12 @@ func (s *schemas) responses(op *api.Operation, example json.RawMessage) *openapi
 		add(http.StatusOK, "The document.", openapi3.NewContentWithJSONSchemaRef(typed("object", "")))
 		return responses
 	case op.Response == reflect.TypeFor[api.File]():
-		add(http.StatusOK, "The file.", openapi3.Content{op.Produces: {Schema: typed("string", "binary")}})
+		file := openapi3.Content{op.Produces: {Schema: typed("string", "binary")}}
+		add(http.StatusOK, "The file.", file)
+		if op.Resumable {
+			add(http.StatusPartialContent, "The part that the Range header asks for.", file)
+			add(http.StatusNotModified, "The file matches If-None-Match.", nil)
+		}
 		return responses
 	}
 	content := openapi3.NewContentWithJSONSchemaRef(s.of(op.Response))
