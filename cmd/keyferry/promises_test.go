@@ -23,7 +23,7 @@ var promises = map[string]string{
 	"find codes of manual slots":                         "node/TestSlots cmd/keyferry/TestDemo",
 	"find private keys":                                  "cmd/keyferry/TestDemo",
 
-	"approve, or create a credential":            "cluster/ cluster/TestAPITokenRefusals internal/apiserver/TestServer",
+	"approve, or create a credential":            "cluster/TestAuthorization cluster/TestAPITokenRefusals internal/apiserver/TestServer",
 	"use it after it has expired or was revoked": "cluster/TestAPITokenEnds internal/apiserver/TestServer cmd/keyferry/TestRemote",
 
 	"get more keys onto a token that waits or was removed":      "cluster/TestGuardedSlot cluster/TestLeaveSlot cluster/TestStolenTokenWaits",

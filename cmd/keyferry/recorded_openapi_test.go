@@ -20,6 +20,9 @@ import (
 
 const examplesFile = "../../internal/openapi/examples.json"
 
+// tolerated are the requests that the server accepts as released, and that the document does not offer.
+var tolerated = []string{"POST /slots/:label/rotation: other case", "POST /slots/:label/rotation: null"}
+
 // checkOpenAPI validates each response of the scenario against the document, and each request that has succeeded.
 // With KEYFERRY_EXAMPLES set, it also saves responses as the examples of operations that have none.
 func (s *scenario) checkOpenAPI(t *testing.T) {
@@ -48,7 +51,7 @@ func (s *scenario) checkOpenAPI(t *testing.T) {
 			ExcludeRequestBody: !isJSON(e.RequestHeader) || route.Operation.RequestBody == nil, ExcludeResponseBody: !isJSON(e.Header),
 		}}
 		if e.Status < http.StatusMultipleChoices {
-			if err := openapi3filter.ValidateRequest(t.Context(), request); err != nil {
+			if err := openapi3filter.ValidateRequest(t.Context(), request); err != nil && !slices.Contains(tolerated, e.name()) {
 				t.Errorf("%s: %.600v", e.name(), err)
 			}
 			if route.Operation.Responses.Status(e.Status) == nil {
@@ -95,9 +98,10 @@ func saveExamples(t *testing.T, examples map[string]json.RawMessage) {
 var (
 	longBase64   = regexp.MustCompile(`"([A-Za-z0-9+/]{24})[A-Za-z0-9+/]{44,}=*"`)
 	pemBody      = regexp.MustCompile(`(-----\\n[A-Za-z0-9+/]{24})[A-Za-z0-9+/=\\]+`)
+	jws          = regexp.MustCompile(`"(eyJ[\w-]{21})[\w.-]+"`)
 	testPath     = regexp.MustCompile(`(/tmp|/dev/shm)/[^/" ]+(/\d+)?`)
 	localAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
-	secretValue  = regexp.MustCompile(`"(code|temporary_password|secret)":"[^"]+"|"(token)":"kfs_[^"]+"`)
+	secretValue  = regexp.MustCompile(`"(code|temporary_password|secret|access_token)":"[^"]+"`)
 )
 
 // asExample shortens a response, and removes its secrets and what belongs to the machine of the test.
@@ -112,9 +116,10 @@ func asExample(t *testing.T, body []byte) json.RawMessage {
 	}
 	b = longBase64.ReplaceAll(b, []byte(`"$1"`))
 	b = pemBody.ReplaceAll(b, []byte(`$1...\n`))
+	b = jws.ReplaceAll(b, []byte(`"$1..."`))
 	b = testPath.ReplaceAll(b, []byte("/srv"))
 	b = localAddress.ReplaceAll(b, []byte("node.example:443"))
-	return secretValue.ReplaceAll(b, []byte(`"$1$2":"example-secret"`))
+	return secretValue.ReplaceAll(b, []byte(`"$1":"example-secret"`))
 }
 
 // firstItems keeps one item of each list of objects.
