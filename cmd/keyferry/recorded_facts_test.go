@@ -71,15 +71,32 @@ var (
 	stableText = regexp.MustCompile(`^([\w.@-]+([/:][\w.-]+)?)?$`)
 
 	// variableValue matches fields whose value depends on timing, on the machine or on the version. Only their type is recorded.
-	variableValue = regexp.MustCompile(`(?i)^\$\.(role|first|last|entries|checked_\w+|coverage\.\w+|approvals|acts)$|\.(actor|asker|holder)\.name$|\.(abilities|hosts|problems)\[\]|` +
-		`\.(version|program|index|term|seq|size|before|took|uptime_seconds|ahead|within|worker_pid|leader|address|firmware|hardware|cryptoki|slotid|overlooks|loggedin)$`)
+	variableValue = anyOf(
+		`(?i)\.(version|program|index|term|seq|size|before|took|uptime_seconds|ahead|within|worker_pid|leader|address)$`,
+		`^\$\.(role|first|last|entries|checked_\w+|approvals|acts)$`,
+		`\.(actor|asker|holder)\.name$|\.hosts\[\]`,                                 // of the user and the machine
+		`(?i)\.(firmware|hardware|cryptoki|slotid|overlooks|loggedin)$|\.abilities`, // of SoftHSM
+		`\.problems\[\]|\.backed_up|^\$\.coverage\.`,                                // change with work in the background
+	)
 
 	// variableField matches fields that are not always there. They are not recorded.
-	variableField = regexp.MustCompile(`\.listed$|\.backed_up\.backup$|^\$\.coverage\.\w+\W|\.signed(\[\]|\.)|\.problems\[\]\.\w+\W`)
+	variableField = anyOf(
+		`\.listed$|\.signed(\[\]|\.)|\.problems\[\]\.\w+\W|\.notices\[\]`,
+		`^\$\[\]\.held\[\]\.key\.(stored_since|certs_since|entry)$`, // a listing can see a new key before it is complete
+		`\.targets\[\]\.(codes|guards|opens)$`,
+		`\.backed_up(\[\])?\.(backup|cause|leaving)$|^\$\.coverage\.\w+\W`, // nodes start backups automatically
+	)
 
 	// jobProgress matches what changes while a job runs. It is recorded when the job has ended.
 	jobProgress = regexp.MustCompile(`^\$(\[\])?\.((state|done|total) =|log|ended|result|report|openings)`)
+
+	// errorFrame matches what all errors have. The first fact of an answer covers it.
+	errorFrame = regexp.MustCompile(`^\$(\.error(\.code|\.message)?)? `)
 )
+
+func anyOf(patterns ...string) *regexp.Regexp {
+	return regexp.MustCompile("(" + strings.Join(patterns, ")|(") + ")")
+}
 
 // facts describes the response.
 func (e exchange) facts() []string {
@@ -107,8 +124,8 @@ func (e exchange) facts() []string {
 	body := jsonFacts(e.Body)
 	var list []json.RawMessage
 	switch {
-	case e.Status >= http.StatusBadRequest: // the first fact covers these
-		body = slices.DeleteFunc(body, regexp.MustCompile(`^\$(\.error(\.code|\.message)?)? `).MatchString)
+	case e.Status >= http.StatusBadRequest:
+		body = slices.DeleteFunc(body, errorFrame.MatchString)
 	case e.Method != http.MethodGet && (e.get("began") != "" || e.get("0.began") != ""):
 		body = slices.DeleteFunc(body, jobProgress.MatchString)
 	case strings.Contains(e.URL, "?") && json.Unmarshal(e.Body, &list) == nil: // shows that a filter works

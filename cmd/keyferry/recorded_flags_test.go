@@ -43,9 +43,13 @@ func TestRecordedFlags(t *testing.T) {
 		}
 		return
 	}
-	recorded, err := os.ReadFile("../../testdata/answers/b7f3075/flags.txt")
-	if err != nil {
-		t.Fatal(err)
+	var recorded []byte
+	for _, commit := range []string{"b7f3075", "b2e9777"} {
+		text, err := os.ReadFile("../../testdata/answers/" + commit + "/flags.txt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		recorded = append(recorded, text...)
 	}
 	// These flags can now be repeated, to wait for several keys.
 	widened := strings.NewReplacer(`wait --id string ""`, `wait --id stringArray "[]"`, `wait --label string ""`, `wait --label stringArray "[]"`)

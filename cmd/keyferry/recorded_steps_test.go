@@ -534,6 +534,9 @@ func (s *scenario) backupSteps(n *scenarioNode) (file, code string) {
 	// The first backup starts automatically, and the name of a file has only seconds.
 	first := noError(time.Parse(time.RFC3339, n.until("/backups", "nodes.0.good", ".+").get("nodes.0.good")))
 	time.Sleep(time.Until(first.Add(time.Second)))
+	if s.has("b2e9777") { // node2 has no destination, and keeps its backups itself
+		n.until("/backups", "nodes.1.good", ".+")
+	}
 	n.ok("back up", "POST /backups", "")
 	stored := n.ok("stored backups", "GET /backups/files", "")
 	file = string(n.ok("download", "POST /backups/file", "").Body)

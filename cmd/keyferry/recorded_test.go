@@ -21,12 +21,7 @@ const answersDir = "../../testdata/answers"
 var recordedCommits = []string{"b7f3075", "b2e9777"}
 
 // corrections are the recorded facts that no longer hold, on purpose.
-var corrections = []struct{ step, fact, reason string }{
-	{"GET /cluster/stolen: one node", "$[].held[].key.stored_since time", unchangedKey},
-	{"keyferry cluster stolen", "$[].held[].key.stored_since time", unchangedKey},
-}
-
-const unchangedKey = "the field is omitted until the names or certificates of a key change, and b7f3075 also set it for a new key"
+var corrections = []struct{ step, fact, reason string }{}
 
 // onlyErrors are the routes that no step calls successfully, with the reason.
 var onlyErrors = map[string]string{
