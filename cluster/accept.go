@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Acceptance is a person's word that a key which cannot travel stays where it is on purpose. Such a key is no gap that
-// somebody has to close, neither on other nodes nor in backups.
+// An Acceptance is a person's decision that a key which cannot be copied stays where it is. Such a key is not reported as
+// missing, either on other nodes or in backups.
 type Acceptance struct {
 	Slot   string    `json:"slot"`
-	Key    string    `json:"key"`   // fingerprint
-	Nodes  []string  `json:"nodes"` // that held it then
+	Key    string    `json:"key"`   // the fingerprint of the key
+	Nodes  []string  `json:"nodes"` // the nodes that had it then
 	Time   time.Time `json:"time"`
 	By     string    `json:"by"`
-	Reason string    `json:"reason"` // for people
+	Reason string    `json:"reason"` // why it stays, for people
 }
 
 // Acceptance finds what was decided about a key.

@@ -29,8 +29,8 @@ type Account struct {
 
 // RoleGrant is a role that an account has, for every slot or for some.
 type RoleGrant struct {
-	Role  string   `json:"role"`            // one of Roles
-	Slots []string `json:"slots,omitempty"` // labels; empty: every slot. Only for CryptoOfficer and CryptoUser
+	Role  string   `json:"role"`            // SecurityOfficer, CryptoOfficer, CryptoUser, Auditor or BackupOperator
+	Slots []string `json:"slots,omitempty"` // labels of the slots that it is limited to, or empty for all; only for CryptoOfficer and CryptoUser
 }
 
 func (r RoleGrant) String() string {

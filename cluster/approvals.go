@@ -39,12 +39,12 @@ type Approval struct {
 // Vote is one person's approval.
 type Vote struct {
 	Account string    `json:"account"`
-	Since   time.Time `json:"since"` // when the account was made
+	Since   time.Time `json:"since"` // when the account was created
 	Node    string    `json:"node"`  // where the person was logged in
 	Time    time.Time `json:"time"`
 	Joined  time.Time `json:"joined,omitzero" since:"3"` // when the node joined
 
-	Signature *Signature `json:"signature,omitempty" since:"3"` // by the person's passkey
+	Signature *Signature `json:"signature,omitempty" since:"3"` // created with the person's passkey
 }
 
 // ApprovalState is how far an approval has come.
@@ -53,8 +53,8 @@ type ApprovalState string
 // States of an approval. One that waits counts as expired after its time, without a command saying so.
 const (
 	ApprovalWaiting   ApprovalState = "waiting"
-	ApprovalUsed      ApprovalState = "used"   // the act was done, or begun: it cannot be again
-	ApprovalFailed    ApprovalState = "failed" // approved, and then not possible
+	ApprovalUsed      ApprovalState = "used"   // the action was performed or has begun; the approval cannot be used again
+	ApprovalFailed    ApprovalState = "failed" // it was approved, but the action was not possible
 	ApprovalRejected  ApprovalState = "rejected"
 	ApprovalWithdrawn ApprovalState = "withdrawn"
 	ApprovalExpired   ApprovalState = "expired"

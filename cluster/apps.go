@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// App is a program that uses slots.
+// An App is a program that uses slots. Keyferry can restart it when its keys change, and give it their codes.
 type App struct {
 	Name     string         `json:"name"`
-	Slots    []string       `json:"slots"`             // labels
-	Nodes    []string       `json:"nodes"`             // where it runs; empty: everywhere
-	After    []string       `json:"after,omitempty"`   // applications that must be up before it
+	Slots    []string       `json:"slots"`             // labels of the slots that it uses
+	Nodes    []string       `json:"nodes"`             // the nodes on which it runs; all if empty
+	After    []string       `json:"after,omitempty"`   // applications that must be running before it is restarted
 	Restart  Restart        `json:"restart"`           // how it is restarted when its keys change
 	Delivery Delivery       `json:"delivery,omitzero"` // how it gets the codes of its slots
-	Version  uint64         `json:"version,omitempty"` // of all above: see replacing
-	Runs     map[string]Run `json:"runs,omitempty"`    // last restart, by node
+	Version  uint64         `json:"version,omitempty"` // increases with each change of its settings; see replacing
+	Runs     map[string]Run `json:"runs,omitempty"`    // the last restart, by node
 
 	Turns map[string]Turn `json:"turns,omitempty" since:"4"` // restarts that are due or under way, by node
 }
@@ -23,11 +23,12 @@ type App struct {
 // On tells whether the application runs on a node.
 func (a App) On(node string) bool { return len(a.Nodes) == 0 || slices.Contains(a.Nodes, node) }
 
-// Restart is how a node restarts an application. Target names something that root put on the node: the
-// file name of a command in the node's restart directory, a systemd unit, or an address that the node's
-// configuration knows by a name. It is never a path, a command line or a URL.
+// Restart is how a node restarts an application.
 type Restart struct {
-	Kind   string `json:"kind"` // one of the ways below
+	Kind string `json:"kind"` // RestartNone, RestartCommand, RestartSystemd, RestartKubernetes or RestartWebhook
+	// Target names something that root put on the node: the file name of a command in the node's restart directory, a systemd unit,
+	// a workload as "cluster:namespace/kind/name", or an address that the node's configuration knows by a name. It is never a path,
+	// a command line or a URL.
 	Target string `json:"target,omitempty"`
 }
 
@@ -67,16 +68,16 @@ func (r Restart) validate() error {
 	return checkOneOf("kind of restart", r.Kind, RestartNone, RestartCommand, RestartSystemd, RestartKubernetes, RestartWebhook)
 }
 
-// Run is what came of restarting an application on one node.
+// Run is the result of restarting an application on one node.
 type Run struct {
 	Time   time.Time `json:"time"`
 	OK     bool      `json:"ok"`
-	Detail string    `json:"detail,omitempty"` // why not
+	Detail string    `json:"detail,omitempty"` // why it failed
 	Reason string    `json:"reason,omitempty"` // why it was restarted
-	Did    string    `json:"did,omitempty"`    // what was tried: "systemd unit ejbca.service"
+	Did    string    `json:"did,omitempty"`    // what was tried, such as "systemd unit ejbca.service"
 	Took   int       `json:"took,omitempty"`   // milliseconds
-	Try    int       `json:"try,omitempty"`    // which try it was, from 1; 0: it was not tried
-	Tries  int       `json:"tries,omitempty"`  // how many there are at most
+	Try    int       `json:"try,omitempty"`    // the number of the attempt, from 1; 0 if there was none
+	Tries  int       `json:"tries,omitempty"`  // the maximum number of attempts
 }
 
 // PutApp makes an application, or changes one.

@@ -2,21 +2,21 @@ package cluster
 
 import "time"
 
-// Entry is one line of the audit trail. Only apply writes it.
+// An Entry is one record of the audit log. Entries are written only when commands are applied.
 type Entry struct {
-	Seq    uint64    `json:"seq"` // counts from 1 without gaps; a trail that begins later was shortened
+	Seq    uint64    `json:"seq"` // the sequence number, from 1 without gaps; a log that begins later was shortened
 	Time   time.Time `json:"time"`
-	Node   string    `json:"node"` // where the actor was
+	Node   string    `json:"node"` // the node on which the actor acted
 	Actor  Actor     `json:"actor"`
-	Act    string    `json:"act"`                        // kind of the command, or the name that BeginAct gave
-	Object string    `json:"object"`                     // "slot/payments", "node/node2"
+	Act    string    `json:"act"`                        // the kind of action, such as "slot.activate"
+	Object string    `json:"object"`                     // what it is about, such as "slot/payments" or "node/node2"
 	Result string    `json:"result"`                     // Started, Done, Refused or Failed
-	Detail string    `json:"detail,omitempty"`           // where there is a Reason, what it means in words
-	ActID  string    `json:"act_id,omitempty"`           // ties the end of an act to its beginning
-	Alert  string    `json:"alert,omitempty"`            // why somebody should look at it: one of the alerts, or nothing
-	Reason string    `json:"reason,omitempty" since:"3"` // code of why it was refused; see Sentence
-	Values string    `json:"values,omitempty" since:"3"` // what that sentence names
-	Hash   string    `json:"hash"`                       // of this entry and the one before; see AUDIT.md
+	Detail string    `json:"detail,omitempty"`           // for people; with a Reason, what that means
+	ActID  string    `json:"act_id,omitempty"`           // the same in the entries for the start and the end of an action
+	Alert  string    `json:"alert,omitempty"`            // the kind of security alert, such as AlertDenied or AlertLockout; empty if it is none
+	Reason string    `json:"reason,omitempty" since:"3"` // a code for why it was refused; see Sentence
+	Values string    `json:"values,omitempty" since:"3"` // the values that the message for Reason mentions
+	Hash   string    `json:"hash"`                       // the hash of this entry and the one before; see AUDIT.md
 }
 
 // Alerts: what breaks a rule, or shows that somebody tried.

@@ -11,7 +11,7 @@ type Actor struct {
 	Kind string `json:"kind"` // ByAccount, ByConsole or ByNode
 	Name string `json:"name"` // account name, user name on the node, or node name
 
-	Token string `json:"token,omitempty" since:"4"` // ID of the APIToken with which a program acts for the account
+	Token string `json:"token,omitempty" since:"4"` // ID of the API token with which a program acts for the account
 }
 
 // Kinds of actors.

@@ -52,18 +52,19 @@ type BackupPlan struct {
 	At    int `json:"at,omitempty"`    // hour of the day, UTC, from which the hours are counted
 }
 
-// BackupRun is how the last backup of a node to one place went. Times are by the clock of that node.
+// A BackupRun is the result of a node's last backup to one destination. Times are by the clock of that node.
 type BackupRun struct {
-	Target string    `json:"target"`          // its name in the configuration of the node
-	Time   time.Time `json:"time,omitzero"`   // of the last attempt; zero: none yet
-	Error  string    `json:"error,omitempty"` // why that failed
-	Good   time.Time `json:"good,omitzero"`   // the last one that succeeded; zero: none yet
-	File   string    `json:"file,omitempty"`  // of that
-	Size   int64     `json:"size,omitempty"`
-	Before int64     `json:"before,omitempty"` // size of the good one before
-	Local  bool      `json:"local,omitempty"`  // it is on the machine of the node
+	Target string    `json:"target"`           // the name of the destination in the node's configuration
+	Time   time.Time `json:"time,omitzero"`    // when it was last attempted; zero if never
+	Error  string    `json:"error,omitempty"`  // why that attempt failed
+	Good   time.Time `json:"good,omitzero"`    // when it last succeeded; zero if never
+	File   string    `json:"file,omitempty"`   // the file of the last successful backup
+	Size   int64     `json:"size,omitempty"`   // its size in bytes
+	Before int64     `json:"before,omitempty"` // the size of the successful one before it
+	Local  bool      `json:"local,omitempty"`  // the destination is on the machine of the node
 
-	// The digests of the newest backup there that can be restored, as package internal/backedup computes them; empty if there is none.
+	// Opens is a digest that describes the newest backup there that can be restored, as are Guards and Codes; see backedup.OpensOf.
+	// They are empty if there is none.
 	Opens  string `json:"opens,omitempty" since:"4"`
 	Guards string `json:"guards,omitempty" since:"4"`
 	Codes  string `json:"codes,omitempty" since:"4"`

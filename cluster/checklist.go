@@ -32,8 +32,8 @@ const (
 // A Dismissal is a person's decision that an item of the checklist, or some of its keys, needs nothing more.
 type Dismissal struct {
 	Item   string    `json:"item"`
-	Slot   string    `json:"slot,omitempty"` // of the keys
-	Keys   int       `json:"keys,omitempty"` // how many; LostKey.Dismissed says which
+	Slot   string    `json:"slot,omitempty"` // the slot of the keys
+	Keys   int       `json:"keys,omitempty"` // the number of keys; see LostKey.Dismissed
 	Time   time.Time `json:"time"`
 	By     string    `json:"by"`
 	Reason string    `json:"reason"`

@@ -10,8 +10,9 @@ import (
 
 // Command is one act that changes the State. The set is closed; kinds lists it.
 //
-// How commands evolve: a kind never changes what it means and its fields never change at all. A new
-// meaning is a new kind with a higher since, which the leader proposes only once every member knows it.
+// How commands evolve: a kind never changes what it means, and its existing fields never change. A new
+// meaning is a new kind with a higher since, or a new field with a since tag. The leader proposes a command
+// of that kind, or with that field set, only once every member knows it.
 // apply must do the same on every node for all time: it uses nothing but the State and the Meta, and no
 // clock, randomness, file, map order, or library whose verdict may differ between versions.
 type Command interface {

@@ -24,19 +24,19 @@ type Split struct {
 	ID         string    `json:"id"` // of this splitting; other holders of the same secret make another
 	Generation int       `json:"generation"`
 	Threshold  int       `json:"threshold"`
-	Shares     []Share   `json:"shares"` // by account
+	Shares     []Share   `json:"shares"` // the shares, by account
 	Check      string    `json:"check"`  // hash of the secret, which tells a wrong combination from the right one
-	Nodes      []string  `json:"nodes"`  // whose tokens are to take their code from it, sorted
+	Nodes      []string  `json:"nodes"`  // the nodes whose tokens are to take their code from it, sorted
 	Created    time.Time `json:"created"`
 	By         string    `json:"by"`
 }
 
-// A Share is what one custodian has of a Split.
+// A Share is one custodian's part of a shared code; see Split.
 type Share struct {
 	Account string `json:"account"`
 	Index   int    `json:"index"`
-	Key     string `json:"key"`    // of the custodian, that it is sealed to
-	Sealed  []byte `json:"sealed"` // HPKE
+	Key     string `json:"key"`    // the custodian's key for which it is encrypted
+	Sealed  []byte `json:"sealed"` // the share, encrypted with HPKE
 	Check   string `json:"check"`  // hash of the share, which tells a wrong one before it is combined
 }
 

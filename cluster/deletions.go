@@ -10,7 +10,7 @@ import (
 // Programs retire keys themselves. Where the policy of a slot says so, a key that a program has deleted from the token of one
 // node is destroyed on the others after a delay, unless somebody keeps it. The same holds for its certificates.
 //
-// The node where it was deleted has to prove that (node/marks.go), and says again after the delay that the key is gone. So
+// The node where it was deleted has to prove that (node/inventory/marks.go), and says again after the delay that the key is gone. So
 // nothing follows from a token that was exchanged, restored or cannot be read, or from a node that is offline then (postponed.go).
 
 const (

@@ -9,12 +9,12 @@ import (
 // Delivery is how an application gets the authentication codes of its slots. The codes themselves are
 // never here: each node has its own, and hands them out itself.
 type Delivery struct {
-	Kind  string `json:"kind"`            // DeliverNone, DeliverFile or DeliverStdin; empty: none
-	Owner string `json:"owner,omitempty"` // file: user name or number on the node; empty: the user that Keyferry runs as
-	Group string `json:"group,omitempty"` // file: group name or number; empty: the owner's
-	Mode  string `json:"mode,omitempty"`  // file: ModeOwner or ModeGroup
-	// Manual has codes delivered that people hold, too, from the slot's activation until it is closed.
-	// Who can read them can then use the slot without those people.
+	Kind  string `json:"kind"`            // DeliverNone (the default), DeliverFile or DeliverStdin
+	Owner string `json:"owner,omitempty"` // user name or number of the file's owner; by default the user that Keyferry runs as
+	Group string `json:"group,omitempty"` // group name or number of the file; by default that of the owner
+	Mode  string `json:"mode,omitempty"`  // permissions of the file: ModeOwner or ModeGroup
+	// Manual is whether to also deliver codes that people enter, from the slot's activation until it is closed. Whoever can read
+	// them can then use the slot without those people.
 	Manual bool `json:"manual,omitempty"`
 }
 

@@ -9,11 +9,11 @@ import (
 // that a copy which turns up later is destroyed, too.
 type Destruction struct {
 	Slot   string               `json:"slot"`
-	Key    Held                 `json:"key"` // as it was
+	Key    Held                 `json:"key"` // the key as it was
 	Time   time.Time            `json:"time"`
 	By     string               `json:"by"`
-	Reason string               `json:"reason,omitempty"` // for people
-	Nodes  map[string]Destroyed `json:"nodes"`            // that held it then, or have shown it since
+	Reason string               `json:"reason,omitempty"` // why it is destroyed, for people
+	Nodes  map[string]Destroyed `json:"nodes"`            // the progress on each node that had the key then, or has reported it since
 
 	DeletedOn string    `json:"deleted_on,omitempty" since:"3"` // node on which another program has deleted it, which the others follow; empty: people have ordered it
 	DeletedAt time.Time `json:"deleted_at,omitzero" since:"3"`
@@ -21,8 +21,8 @@ type Destruction struct {
 
 // Destroyed is what a node says about a key that it is to destroy.
 type Destroyed struct {
-	Time    time.Time `json:"time,omitzero"`     // when it said that the key is gone; zero: not yet
-	Problem string    `json:"problem,omitempty"` // why not, as of its last try
+	Time    time.Time `json:"time,omitzero"`     // when it reported that the key is gone; zero until then
+	Problem string    `json:"problem,omitempty"` // why its last attempt failed
 }
 
 // Name is the place of the order in State.Destroyed.

@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// A Drill is how it went when people tried whether the keys of a backup can be restored, without restoring any. The node that did
-// it keeps the signed result.
+// A Drill is the result of testing whether the keys of a backup can be restored, without restoring any. The node that ran it
+// keeps the signed result.
 type Drill struct {
 	ID     string    `json:"id"`
-	Node   string    `json:"node"` // whose HSM opened the keys; set by apply
-	Time   time.Time `json:"time"` // set by apply
+	Node   string    `json:"node"` // the node whose HSM opened the keys; set when the drill is recorded
+	Time   time.Time `json:"time"` // set when the drill is recorded
 	By     string    `json:"by"`
-	Backup string    `json:"backup"` // its id
+	Backup string    `json:"backup"` // the ID of the backup
 	From   string    `json:"from"`   // node that created the backup
-	Made   time.Time `json:"made"`   // when
-	Proved int       `json:"proved"` // keys that proved themselves
-	Failed int       `json:"failed"` // keys in the backup that cannot be restored
-	Absent int       `json:"absent"` // keys that the node had and the backup has not
+	Made   time.Time `json:"made"`   // when the backup was created
+	Proved int       `json:"proved"` // the number of keys that were verified
+	Failed int       `json:"failed"` // the number of keys in the backup that cannot be restored
+	Absent int       `json:"absent"` // the number of keys that the node had and the backup lacks
 
 	Excused int    `json:"excused,omitempty" since:"4"` // those of Absent that a person has accepted, or has ordered to be destroyed
 	Opens   string `json:"opens,omitempty" since:"4"`   // digest of the recovery code and the backup key that opened it

@@ -12,21 +12,21 @@ import (
 // left behind, and the cluster begins a new generation: nodes of two generations do not speak to each other, so the
 // old majority cannot come back and rule beside the new one.
 
-// Forced is what the cluster remembers of that.
+// Forced records that a node was forced to continue without the others.
 type Forced struct {
-	Generation string    `json:"generation"` // that began with it
-	Node       string    `json:"node"`       // that rules from then on
+	Generation string    `json:"generation"` // the generation of the cluster that began then
+	Node       string    `json:"node"`       // the node that continued
 	Time       time.Time `json:"time"`
 	By         string    `json:"by"`
 	Agreed     []string  `json:"agreed,omitempty"` // accounts of those who agreed, where a policy asks for them
-	Index      uint64    `json:"index"`            // of the log: what comes before is from the generation before
+	Index      uint64    `json:"index"`            // the position in the log; earlier entries are from the previous generation
 	Left       []Left    `json:"left"`
 }
 
 // Left is a node that was left behind.
 type Left struct {
 	Node  string   `json:"node"`
-	Keys  []string `json:"keys"`  // KeyHash of its identity key, and of those before
+	Keys  []string `json:"keys"`  // hashes of its current and earlier identity keys; see KeyHash
 	Alone int      `json:"alone"` // how many keys were on nodes left behind only, this one among them
 }
 

@@ -25,8 +25,8 @@ type FormerToken struct {
 	Module  string    `json:"module"`
 	Serial  string    `json:"serial"` // empty once the token was initialized again
 	Mode    string    `json:"mode"`
-	Kept    bool      `json:"kept,omitempty"`    // see CodeFacts
-	Adopted bool      `json:"adopted,omitempty"` // see Seat
+	Kept    bool      `json:"kept,omitempty"`    // the node had stored the code that people know
+	Adopted bool      `json:"adopted,omitempty"` // somebody had brought the token, and no security officer had accepted it
 	Level   int       `json:"level,omitempty"`
 	Waited  bool      `json:"waited,omitempty"` // it never took part, so nobody has agreed to its guards
 	Keys    int       `json:"keys"`             // how many it had

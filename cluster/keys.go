@@ -45,26 +45,26 @@ type Gone struct {
 
 // Held is one key that a node holds.
 type Held struct {
-	Fingerprint  string    `json:"fp"`    // the same on every node that holds the key
+	Fingerprint  string    `json:"fp"`    // the fingerprint, which is the same on every node that holds the key
 	Class        string    `json:"class"` // PrivateKey or SecretKey
-	Type         string    `json:"type"`  // "EC P-384", "RSA 2048", "AES 256"
-	ID           string    `json:"id"`    // CKA_ID, hexadecimal; one that is too long is cut (fit.go)
-	Label        string    `json:"label"` // CKA_LABEL, cut likewise
+	Type         string    `json:"type"`  // such as "EC P-384", "RSA 2048" or "AES 256"
+	ID           string    `json:"id"`    // CKA_ID in hexadecimal; shortened if it is too long (fit.go)
+	Label        string    `json:"label"` // CKA_LABEL; shortened if it is too long
 	Extractable  bool      `json:"extractable,omitempty"`
 	Sensitive    bool      `json:"sensitive,omitempty"`
-	Obstacle     string    `json:"obstacle,omitempty"`         // code of why it cannot be copied, with a value (node/obstacles.go); empty when it can
-	Certificates int       `json:"certificates,omitempty"`     // objects with the same CKA_ID
-	Certs        Certs     `json:"certs,omitempty"`            // which those are
-	Traits       string    `json:"traits,omitempty" since:"2"` // its other attributes, as nodes write them down for one another; see node/twins.go
+	Obstacle     string    `json:"obstacle,omitempty"`         // code of why it cannot be copied, with a value (node/coverage/obstacles.go); empty if it can
+	Certificates int       `json:"certificates,omitempty"`     // the number of certificates with the same CKA_ID
+	Certs        Certs     `json:"certs,omitempty"`            // identifies those certificates
+	Traits       string    `json:"traits,omitempty" since:"2"` // its other attributes, in the form in which nodes compare them; see node/coverage/twins.go
 	Since        time.Time `json:"since"`                      // when the node first reported it
 
 	CertsGone  Certs     `json:"certs_gone,omitempty"` // certificates that were beside it, and were removed here; oldest first since protocol 3
 	CertsSince time.Time `json:"certs_since,omitzero"` // when Certs or Entry changed last
 
 	Stored      string    `json:"stored,omitempty" since:"3"`      // digest of its names, public key object and certificates; see stored.go
-	StoredSince time.Time `json:"stored_since,omitzero" since:"3"` // when somebody changed them last; zero: nobody has
+	StoredSince time.Time `json:"stored_since,omitzero" since:"3"` // when they were last changed; zero if never
 
-	Use string `json:"use,omitempty" since:"3"` // UseCA or UseOCSP, by its certificate or as its creator has said; empty: another one
+	Use string `json:"use,omitempty" since:"3"` // UseCA or UseOCSP, by its certificate or as its creator has said; empty for other keys
 
 	Entry  reconcile.Encoded `json:"entry,omitzero" since:"4"`   // its names and objects, each with a version; see entries.go
 	Extra  int               `json:"extra,omitempty" since:"4"`  // further objects of the same key on the token, under other names; they are not copied

@@ -8,15 +8,15 @@ import (
 	"unicode/utf8"
 )
 
-// Partition is what people have decided about a slot as a whole: what it is called, what it is for, and who uses it.
+// A Partition is the display name of a slot, what it may be used for, and by which accounts.
 type Partition struct {
-	Name     string    `json:"name,omitempty"`     // display name; empty: the label alone
-	Uses     []string  `json:"uses,omitempty"`     // what is allowed, in the order of Uses
-	Accounts string    `json:"accounts,omitempty"` // AllAccounts, SelectedAccounts or NoAccounts
-	Selected []string  `json:"selected,omitempty"` // the accounts, where some are selected
-	Set      time.Time `json:"set,omitzero"`
+	Name     string    `json:"name,omitempty"`     // the display name; if empty, the label is shown
+	Uses     []string  `json:"uses,omitempty"`     // the allowed uses, such as UseNewCA or UseOther, in a fixed order; see Uses
+	Accounts string    `json:"accounts,omitempty"` // which accounts may work with the keys: AllAccounts, SelectedAccounts or NoAccounts
+	Selected []string  `json:"selected,omitempty"` // the names of the accounts, with SelectedAccounts
+	Set      time.Time `json:"set,omitzero"`       // when it was last changed
 	By       string    `json:"by,omitempty"`
-	Version  uint64    `json:"version,omitempty"` // see replacing; 0: nobody has decided anything
+	Version  uint64    `json:"version,omitempty"` // increases with each change, and is 0 before the first; see replacing
 }
 
 // What a slot can be used for. A key is of one kind: UseCA, UseOCSP or UseOther. See UsesOfKey.

@@ -7,13 +7,13 @@ import (
 
 // Policy says how many people have to approve an act of one kind before it is done.
 type Policy struct {
-	Act   string    `json:"act"`   // one of PolicyActs
-	Needs int       `json:"needs"` // people other than who asks; at least 1
-	Role  string    `json:"role"`  // that each of them must have
-	Set   time.Time `json:"set"`
+	Act   string    `json:"act"`   // the kind of action, such as "node.remove"; see PolicyActs
+	Needs int       `json:"needs"` // how many people must approve, in addition to the requester; at least 1
+	Role  string    `json:"role"`  // the role that each of them must have
+	Set   time.Time `json:"set"`   // when it was last changed
 	By    string    `json:"by"`
 
-	Version uint64 `json:"version"` // see replacing
+	Version uint64 `json:"version"` // increases with each change; see replacing
 
 	Signed bool `json:"signed,omitempty" since:"3"` // approvals count only with the signature of the person's passkey
 }

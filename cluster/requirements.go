@@ -11,12 +11,12 @@ import (
 
 // A Requirement is one reason why a request needs approval, and how far it is met.
 type Requirement struct {
-	Act     string `json:"act"`               // that the policy is about
+	Act     string `json:"act"`               // the kind of action that the policy is about
 	Officer bool   `json:"officer,omitempty"` // no policy asks for it: only security officers may widen access in this way
-	Role    string `json:"role"`
-	Signed  bool   `json:"signed,omitempty"`
-	Has     int    `json:"has"`
-	Needs   int    `json:"needs"`
+	Role    string `json:"role"`              // the role that approvers must have
+	Signed  bool   `json:"signed,omitempty"`  // whether approvals must be signed with passkeys
+	Has     int    `json:"has"`               // the number of approvals that count
+	Needs   int    `json:"needs"`             // the number of approvals required
 }
 
 // Requirements returns everything that a request has to satisfy now.

@@ -14,13 +14,13 @@ import (
 type Restored struct {
 	Time   time.Time `json:"time"`
 	By     string    `json:"by"`
-	Backup string    `json:"backup"` // its id
+	Backup string    `json:"backup"` // the ID of the backup
 	From   string    `json:"from"`   // node that created it
-	Made   time.Time `json:"made"`   // when that was
+	Made   time.Time `json:"made"`   // when the backup was created
 	Closed []string  `json:"closed"` // accounts that are closed since, until people open them
 
 	Nodes    []string            `json:"nodes,omitempty" since:"4"`     // members of the lost cluster, in order; the restored node may have one of these names
-	Slots    map[string]LostSlot `json:"slots,omitempty" since:"4"`     // of the lost cluster, by label
+	Slots    map[string]LostSlot `json:"slots,omitempty" since:"4"`     // the slots of the lost cluster, by label
 	NewOwner bool                `json:"new_owner,omitempty" since:"4"` // the restore has replaced the owner certificate
 
 	Dismissed []Dismissal `json:"dismissed,omitempty" since:"4"` // items of the checklist, oldest first

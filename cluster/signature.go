@@ -18,9 +18,9 @@ import (
 // Signature is what a person's passkey signed: one request for approval (WebAuthn level 3, section 7.2). Every node
 // checks it, so no node can approve in the name of a person.
 type Signature struct {
-	Passkey       []byte `json:"passkey"`       // its id
-	Client        []byte `json:"client"`        // clientDataJSON, which has the challenge and the console where it was signed
-	Authenticator []byte `json:"authenticator"` // authenticatorData
+	Passkey       []byte `json:"passkey"`       // the ID of the passkey
+	Client        []byte `json:"client"`        // the client data in JSON, with the challenge and the console where it was signed
+	Authenticator []byte `json:"authenticator"` // the authenticator data
 	Signature     []byte `json:"signature"`
 }
 

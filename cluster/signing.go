@@ -11,24 +11,24 @@ import (
 type SigningClient struct {
 	Name string   `json:"name"`
 	Slot string   `json:"slot"`
-	Keys []string `json:"keys,omitempty"` // labels, IDs or fingerprints; empty: each key of the slot that Uses allow
-	Uses []string `json:"uses"`           // what the keys may be for: some of KeyKinds
+	Keys []string `json:"keys,omitempty"` // labels, IDs or fingerprints; if empty, all keys of the slot that Uses allows
+	Uses []string `json:"uses"`           // what the keys may be for: UseCA, UseOCSP or UseOther
 
-	Token       string `json:"token,omitempty"`       // SHA-256 of its access token
-	Certificate string `json:"certificate,omitempty"` // or the fingerprint of its client certificate, as CertificateHash has it
-	Issuer      []byte `json:"issuer,omitempty"`      // of that, DER: nodes ask for certificates of these
+	Token       string `json:"token,omitempty"`       // SHA-256 of its access token; not in responses
+	Certificate string `json:"certificate,omitempty"` // SHA-256 of its client certificate, if it has one instead of a token
+	Issuer      []byte `json:"issuer,omitempty"`      // the issuer of that certificate in DER, for the TLS handshake; not in responses
 
-	Until     time.Time `json:"until"`      // when it ends
-	PerMinute int       `json:"per_minute"` // requests that one node takes
+	Until     time.Time `json:"until"`      // when it expires
+	PerMinute int       `json:"per_minute"` // requests per minute that each node accepts
 	Created   time.Time `json:"created,omitzero"`
 	By        string    `json:"by,omitempty"`
 
-	Signed map[string]Signed `json:"signed,omitempty"` // by node
+	Signed map[string]Signed `json:"signed,omitempty"` // its signatures so far, by node
 
-	Suspended bool `json:"suspended,omitempty" since:"4"` // by a restore: it may have been revoked after the backup was created
+	Suspended bool `json:"suspended,omitempty" since:"4"` // set by a restore, because it may have been revoked after the backup was created
 }
 
-// Signed is what a node has signed for a program.
+// Signed counts the signatures that a node has created for a signing client.
 type Signed struct {
 	Count int       `json:"count"`
 	Last  time.Time `json:"last"`

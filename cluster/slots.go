@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Slot is one place for keys, with a token in the HSM of each node that takes part: its seats.
+// A Slot is a named place for keys, with a token in the HSM of each node that takes part.
 type Slot struct {
 	Label       string          `json:"label"`
 	Created     time.Time       `json:"created"`
-	Seats       map[string]Seat `json:"seats"`                  // by node
+	Seats       map[string]Seat `json:"seats"`                  // its tokens, by node
 	RotateEvery int             `json:"rotate_every,omitempty"` // days after which nodes replace generated codes; 0: never
-	RotateSince time.Time       `json:"rotate_since,omitzero"`  // when that was decided
-	Custody     []Split         `json:"custody,omitempty"`      // of codes that people share, the newest generation last
+	RotateSince time.Time       `json:"rotate_since,omitzero"`  // when that was set
+	Custody     []Split         `json:"custody,omitempty"`      // the codes that custodians share, the newest generation last
 	Sync        SyncPolicy      `json:"sync"`                   // how keys get to the nodes that lack them
 
 	Partition Partition `json:"partition,omitzero" since:"3"` // what it is for, and who uses it
@@ -22,53 +22,53 @@ type Slot struct {
 	Former Former    `json:"former,omitzero" since:"4"`  // tokens that have left it
 }
 
-// Seat is what one node has in a slot.
+// A Seat is the token that one node has in a slot.
 type Seat struct {
 	Node     string    `json:"node"`
 	Module   string    `json:"module"` // name of the PKCS#11 module on that node
-	Serial   string    `json:"serial"` // of the token: slots are addressed by it, never by slot number
-	Mode     string    `json:"mode"`   // Generated, Manual or Shared
+	Serial   string    `json:"serial"` // the serial number of the token, which identifies it; slot numbers are never used
+	Mode     string    `json:"mode"`   // who has the code: the node (Generated), people (Manual) or custodians (Shared)
 	State    SeatState `json:"state"`
-	Reason   string    `json:"reason,omitempty"`   // of the state, for people
+	Reason   string    `json:"reason,omitempty"`   // why it is in this state, for people
 	Since    time.Time `json:"since"`              // when the state began
-	By       string    `json:"by"`                 // who made the seat as it is
-	Receiver string    `json:"receiver,omitempty"` // signed statement of the keys that receive packages (JWS), carried unread
-	MinCode  int       `json:"min_code"`           // shortest authentication code the token takes
-	MaxCode  int       `json:"max_code"`           // longest
+	By       string    `json:"by"`                 // who last changed it
+	Receiver string    `json:"receiver,omitempty"` // the signed statement (JWS) of the keys that receive packages
+	MinCode  int       `json:"min_code"`           // the minimum length of the token's code
+	MaxCode  int       `json:"max_code"`           // the maximum length of the token's code
 	CodeFacts
 	Wrapping
 
-	Generation int `json:"generation,omitempty"` // of the shared code that the token has
-	Next       int `json:"next,omitempty"`       // that it is just getting, or may have got before the node stopped
+	Generation int `json:"generation,omitempty"` // the generation of the shared code that the token has
+	Next       int `json:"next,omitempty"`       // the generation that it is getting, or may have got before the node stopped
 
-	Waits bool `json:"waits,omitempty" since:"3"` // no keys go there or leave it before somebody has let it take part: see guards.go
+	Waits bool `json:"waits,omitempty" since:"3"` // no keys are copied to or from the token until it is admitted: see guards.go
 
 	// Adopted marks a token in generated mode that somebody has brought, until a security officer accepts it. It counts as one whose code
 	// people have: they may have its SO PIN, or a session that is still open.
 	Adopted bool `json:"adopted,omitempty" since:"4"`
 
-	Level    int  `json:"level,omitempty" since:"3"`    // how well the token guards its keys, 1 to 3; 0: nobody has said: see levels.go
-	Software bool `json:"software,omitempty" since:"3"` // its keys are files, as the node says, so Level is 1
+	Level    int  `json:"level,omitempty" since:"3"`    // the security level, 1 to 3; 0 if none is set: see levels.go
+	Software bool `json:"software,omitempty" since:"3"` // the node reports that the keys are files, so Level is 1
 
-	From List[string] `json:"from,omitzero" since:"4"` // IDs of the slots whose keys it had when it came: see origins.go
+	From List[string] `json:"from,omitzero" since:"4"` // IDs of the slots whose keys the token had when it was added: see origins.go
 }
 
 // CodeFacts is what a node tells of the authentication code of a seat: never the code, only what has
 // become of it. Instants are by the clock of that node.
 type CodeFacts struct {
-	CodeSince   time.Time `json:"code_since,omitzero"`           // when the code was last changed through Keyferry; zero: never
-	CodeRefused bool      `json:"code_refused,omitempty"`        // the token does not take the stored code, which is not tried again
-	Opened      time.Time `json:"opened,omitzero"`               // last activation
-	OpenedBy    string    `json:"opened_by,omitempty"`           // whose it was
-	ClosedBy    string    `json:"closed_by,omitempty" since:"3"` // who has closed the slot on purpose; empty unless it is closed so
+	CodeSince   time.Time `json:"code_since,omitzero"`           // when the code was last changed through Keyferry; zero if never
+	CodeRefused bool      `json:"code_refused,omitempty"`        // the token refuses the stored code, which is not tried again
+	Opened      time.Time `json:"opened,omitzero"`               // when the slot was last activated
+	OpenedBy    string    `json:"opened_by,omitempty"`           // who last activated it
+	ClosedBy    string    `json:"closed_by,omitempty" since:"3"` // who has deactivated the slot; empty if it is open, or closed for another reason
 	Kept        bool      `json:"kept,omitempty" since:"3"`      // in manual mode: the node has stored the code that people know, and opens the slot with it
 }
 
 // Wrapping is how a token exchanges keys with others, where that is not by ECDH alone. The cluster carries it unread.
 type Wrapping struct {
-	Sends       string `json:"sends,omitempty" since:"3"`        // schemes by which it wraps keys for others, with a space between; empty: by ECDH
-	Opens       string `json:"opens,omitempty" since:"3"`        // schemes by which it unwraps those of others; empty: by ECDH
-	ReceiverRSA string `json:"receiver_rsa,omitempty" since:"3"` // another statement like Receiver, for senders that wrap keys by RSA
+	Sends       string `json:"sends,omitempty" since:"3"`        // schemes by which it wraps keys for others, separated by spaces; ECDH if empty
+	Opens       string `json:"opens,omitempty" since:"3"`        // schemes by which it unwraps keys from others; ECDH if empty
+	ReceiverRSA string `json:"receiver_rsa,omitempty" since:"3"` // a second statement of receiving keys, for senders that wrap keys with RSA
 }
 
 func (w *Wrapping) validate() error {
@@ -103,7 +103,7 @@ type SeatState string
 const (
 	Active SeatState = "active"
 	Down   SeatState = "down"   // waits to be activated
-	Broken SeatState = "failed" // does not work; Reason says why
+	Broken SeatState = "failed" // does not work; the reason says why
 )
 
 // PutSeat gives the node where the actor works a token in a slot, or changes it. The first seat makes

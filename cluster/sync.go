@@ -9,24 +9,24 @@ import (
 
 // SyncPolicy says how the keys of a slot get to the nodes that lack them.
 type SyncPolicy struct {
-	Mode  string   `json:"mode,omitempty"`  // Automatic, Approval, ByHand or ByDevice; empty: ByHand
-	Nodes []string `json:"nodes,omitempty"` // that take part; none: each that has a token in the slot
-	Types []string `json:"types,omitempty"` // KeyFamilies that travel by themselves; none: all
-	Most  int      `json:"most,omitempty"`  // missing keys of one node that go there by themselves; more wait until they are released; 0: no limit
-	Seal  bool     `json:"seal,omitempty"`  // once each node that takes part has a key, it can leave none of them any more
-	Ready int      `json:"ready,omitempty"` // nodes that must have a key before it counts as ready; 0: each that takes part
+	Mode  string   `json:"mode,omitempty"`  // Automatic, OnApproval, ByHand or ByDevice; ByHand if empty
+	Nodes []string `json:"nodes,omitempty"` // the participating nodes; if empty, all that have a token in the slot
+	Types []string `json:"types,omitempty"` // key types that are copied automatically, such as "RSA"; all if empty; see KeyFamilies
+	Most  int      `json:"most,omitempty"`  // if a node lacks more keys than this, they wait for release; 0 for no limit
+	Seal  bool     `json:"seal,omitempty"`  // a key is made not extractable once all participating nodes have it
+	Ready int      `json:"ready,omitempty"` // how many nodes must have a key before it counts as ready; 0 for all participating nodes
 
-	Data bool `json:"data,omitempty" since:"2"` // public data objects travel, too; only with Automatic
+	Data bool `json:"data,omitempty" since:"2"` // public data objects are copied, too; only with Automatic
 
-	Certificates bool `json:"certificates,omitempty" since:"4"` // so do certificates that belong to no key; only with Automatic
+	Certificates bool `json:"certificates,omitempty" since:"4"` // certificates that belong to no key are copied, too; only with Automatic
 
 	BackupFirst bool `json:"backup_first,omitempty" since:"4"` // a key is sealed only once a stored backup restores it
 
-	Deletions int `json:"deletions_after,omitempty" since:"3"` // seconds after which the others follow when a program deletes a key on one node; 0: they keep it
+	Deletions int `json:"deletions_after,omitempty" since:"3"` // seconds after which the other nodes delete a key that a program has deleted on one; 0 for never
 
-	Set     time.Time `json:"set,omitzero"`
+	Set     time.Time `json:"set,omitzero"` // when it was last changed
 	By      string    `json:"by,omitempty"`
-	Version uint64    `json:"version,omitempty"` // see replacing
+	Version uint64    `json:"version,omitempty"` // increases with each change; see replacing
 }
 
 // Modes of a SyncPolicy.

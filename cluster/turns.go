@@ -8,7 +8,7 @@ import (
 // Nodes restart an application one after the other. Only what must be atomic is decided here: that no other node has
 // the turn, and that no restart has failed. What depends on which nodes answer is decided in node/apps.
 
-// A Turn is a restart of an application that a node has not reported yet. ReportRun ends it.
+// A Turn is a restart of an application that a node has not reported yet; see ReportRun.
 type Turn struct {
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until,omitzero"` // when the turn expires; zero while the node waits for it

@@ -13,7 +13,7 @@ type Vacancy struct {
 	Node   string `json:"node"`
 	Module string `json:"module"`
 	Mode   string `json:"mode"`
-	Kept   bool   `json:"kept,omitempty"` // see CodeFacts
+	Kept   bool   `json:"kept,omitempty"` // the node had stored the code that people know
 	Level  int    `json:"level,omitempty"`
 }
 

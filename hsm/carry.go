@@ -12,9 +12,9 @@ import (
 
 // A Carried key was wrapped in software, where somebody read it from a file, for the transport key of one token. Nobody else can open it.
 type Carried struct {
-	Ephemeral  []byte `json:"ephemeral"`   // uncompressed P-521 point
-	PackageKey []byte `json:"package_key"` // RFC 5649
-	Blob       []byte `json:"blob"`        // RFC 5649, of the private key in PKCS #8
+	Ephemeral  []byte `json:"ephemeral"`   // the sender's ephemeral public key, as an uncompressed P-521 point
+	PackageKey []byte `json:"package_key"` // the key that wraps Blob, itself wrapped as in RFC 5649
+	Blob       []byte `json:"blob"`        // the private key in PKCS #8, wrapped as in RFC 5649
 }
 
 // CarriedContext binds a carried key to its token and to its public key.

@@ -15,8 +15,8 @@ import (
 type Info struct {
 	Manufacturer string
 	Description  string
-	Version      string // of the library
-	Cryptoki     string // of the interface
+	Version      string // the version of the library
+	Cryptoki     string // the version of the PKCS#11 interface
 	Profile      string // the row of the module table that applies
 	Overlooks    bool   // what others write just before it writes itself, until others write again
 	Tokens       []TokenInfo

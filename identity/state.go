@@ -15,7 +15,7 @@ const (
 	POCPending  State = "POC-Pending"
 	PIKPending  State = "PIK-Pending"
 	Valid       State = "valid"
-	Expiring    State = "expiring" // valid, and ends within ExpiringBefore
+	Expiring    State = "expiring" // valid, but it ends soon: see ExpiringBefore
 	Expired     State = "expired"
 	NotYetValid State = "not yet valid"
 	Invalid     State = "invalid" // the certificate does not hold: another owner's, or not this device's

@@ -46,7 +46,7 @@ type Certificate struct {
 // NodeIdentity is who a node is, and whom it believes.
 type NodeIdentity struct {
 	Node        string      `json:"node"`
-	Serial      string      `json:"serial"` // of the admin token
+	Serial      string      `json:"serial"` // the serial number of the admin token
 	Certificate Certificate `json:"certificate"`
 	Key         string      `json:"key"`                // SHA-256 of the identity key, hexadecimal
 	HoldsOwner  bool        `json:"holds_owner"`        // the owner key is on its admin token, by what it said last

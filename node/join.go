@@ -222,7 +222,7 @@ type Invitation struct {
 	Address     string    `json:"address"`
 	Node        string    `json:"node,omitempty"`
 	Expires     time.Time `json:"expires,omitzero"` // not known while others have to approve it
-	Seconds     int       `json:"seconds"`          // from the approval on, where it takes one
+	Seconds     int       `json:"seconds"`          // how long it is valid; counted from the approval, if it needs one
 	// Certified says that the new node brings its certificate: no node with the owner key answers.
 	Certified bool `json:"certified,omitempty"`
 }

@@ -41,9 +41,9 @@ type standingAnswer struct {
 	Left   *LeftBehind `json:"left,omitempty"`
 }
 
-// LeftBehind is how a node was forced to rule without another one.
+// LeftBehind records that another node was forced to continue without this one.
 type LeftBehind struct {
-	Node string    `json:"node"` // that rules since
+	Node string    `json:"node"` // the node that continued
 	Time time.Time `json:"time"`
 	By   string    `json:"by"`
 }

@@ -18,11 +18,11 @@ type Drill struct {
 	Keys    []DrilledKey  `json:"keys"`
 }
 
-// DrilledBackup is which backup it was.
+// DrilledBackup identifies the backup of a drill.
 type DrilledBackup struct {
 	ID      string    `json:"id"`
 	Cluster string    `json:"cluster"`
-	Node    string    `json:"node"` // that created it
+	Node    string    `json:"node"` // the node that created it
 	Created time.Time `json:"created"`
 }
 
@@ -36,12 +36,12 @@ const (
 	Missing DrillResult = "missing" // the node had it, and the backup does not; Error says why
 )
 
-// DrilledKey is the line of one key.
+// A DrilledKey is the result for one key in a drill.
 type DrilledKey struct {
 	Slot        string      `json:"slot"`
-	Fingerprint string      `json:"fingerprint"` // Key.Fingerprint
-	ID          string      `json:"id"`          // CKA_ID, for people: it may be cut
-	Label       string      `json:"label"`       // CKA_LABEL, likewise
+	Fingerprint string      `json:"fingerprint"` // the fingerprint of the key
+	ID          string      `json:"id"`          // CKA_ID, for people: it may be shortened
+	Label       string      `json:"label"`       // CKA_LABEL, which may be shortened, too
 	Result      DrillResult `json:"result"`
 	Proof       *Proof      `json:"proof,omitempty"`
 	Error       string      `json:"error,omitempty"`

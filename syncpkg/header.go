@@ -11,15 +11,15 @@ import (
 
 // Header is the readable part of a package. It is covered by the source's signature.
 type Header struct {
-	ID        string    `json:"id"`        // 32 hexadecimal digits at random, see NewID
-	Cluster   string    `json:"cluster"`   // cluster id
-	Source    string    `json:"source"`    // name of the node that made the package and signs it
-	Slot      string    `json:"slot"`      // label of the slot whose keys travel
+	ID        string    `json:"id"`        // 32 random hexadecimal digits, see NewID
+	Cluster   string    `json:"cluster"`   // the ID of the cluster
+	Source    string    `json:"source"`    // name of the node that created and signed the package
+	Slot      string    `json:"slot"`      // label of the slot that the keys belong to
 	Receivers []string  `json:"receivers"` // names of the nodes that can open it, sorted
 	Keys      int       `json:"keys"`      // how many keys are inside
 	Created   time.Time `json:"created"`   // UTC, whole seconds
 	Expires   time.Time `json:"expires"`   // UTC, whole seconds; from this instant on it is refused
-	Suite     string    `json:"suite"`     // Suite
+	Suite     string    `json:"suite"`     // the algorithms; see Suite
 	Body      Body      `json:"body"`
 }
 

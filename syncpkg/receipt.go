@@ -8,43 +8,43 @@ import (
 	"time"
 )
 
-// Receipt is what became of a package on a node. Signed by the identity key of that node.
+// A Receipt is the result of importing a package on a node, signed by the identity key of that node.
 type Receipt struct {
-	Cluster string      `json:"cluster"`
-	Package string      `json:"package"` // Header.ID
-	SHA256  string      `json:"sha256"`  // Head.Digest
+	Cluster string      `json:"cluster"` // the ID of the cluster
+	Package string      `json:"package"` // the ID of the package
+	SHA256  string      `json:"sha256"`  // SHA-256 of the package's header; see Head.Digest
 	Node    string      `json:"node"`    // the node that received the package and signs
 	Slot    string      `json:"slot"`
 	Time    time.Time   `json:"time"` // UTC, whole seconds: when the import ended
-	Keys    []KeyResult `json:"keys"` // no two of the same fingerprint
+	Keys    []KeyResult `json:"keys"` // one result for each fingerprint
 }
 
 // Result is what became of one key.
 type Result string
 
 const (
-	Imported     Result = "imported"      // it was made on the token; Proof is there
+	Imported     Result = "imported"      // it was created on the token; Proof is there
 	AlreadyThere Result = "already there" // the token had it before; Proof may be there
 	Conflict     Result = "conflict"      // another key has its id or label; nothing was changed; Error says which
 	Failed       Result = "failed"        // it is not on the token; Error says why
 )
 
-// KeyResult is the line of one key in a receipt.
+// A KeyResult is the result for one key in a receipt.
 type KeyResult struct {
-	Fingerprint string `json:"fingerprint"` // Key.Fingerprint
+	Fingerprint string `json:"fingerprint"` // the fingerprint of the key
 	ID          string `json:"id"`          // CKA_ID, lower-case hexadecimal
 	Label       string `json:"label"`       // what the key is called: CKA_LABEL, or its certificate's where it has none
 	Result      Result `json:"result"`
 	Proof       *Proof `json:"proof,omitempty"`
-	Error       string `json:"error,omitempty"` // for people
+	Error       string `json:"error,omitempty"` // why it was not imported, for people
 }
 
 // Proof is how the receiver's token showed that it has the key.
 type Proof struct {
 	Kind      string `json:"kind"`                // ProofSignature or ProofMAC
-	Final     bool   `json:"final"`               // by the object as it is; false: before its usage was cut
-	Challenge []byte `json:"challenge,omitempty"` // random, MinChallenge to MaxChallenge bytes; none for a MAC
-	Value     []byte `json:"value"`
+	Final     bool   `json:"final"`               // created with the key as it is now; if false, before its usage was restricted
+	Challenge []byte `json:"challenge,omitempty"` // the random bytes that were signed, MinChallenge to MaxChallenge; none for a MAC
+	Value     []byte `json:"value"`               // the signature or MAC
 }
 
 // The kinds of proof.

@@ -24,7 +24,7 @@ type ReceiverKeys struct {
 
 // SealKey is an HPKE public key.
 type SealKey struct {
-	KEM    uint16 `json:"kem"`    // KEMMLKEM1024P384 or KEMP521
+	KEM    uint16 `json:"kem"`    // the HPKE identifier: 81 for MLKEM1024-P384, or 18 for P-521; see KEMP521
 	Public []byte `json:"public"` // SerializePublicKey of RFC 9180 section 4
 }
 

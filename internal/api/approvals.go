@@ -13,8 +13,9 @@ var ListApprovals = declare[[]approvals.View](Spec{
 }, Page{})
 
 // GetApproval returns a request for approval: why it is needed, who would gain access, and who has
-// approved it. If repeats is true, repeat the original call on the same node once has reaches needs.
-// Otherwise the last approval performs the action.
+// approved it. If "repeats" is false, the last approval performs the action, and the state becomes
+// "used" or "failed". If it is true, the state stays "waiting": once "approved" is true, repeat the
+// original call on the same node, with the same API token.
 var GetApproval = declare[approvals.View](Spec{
 	Name: "GetApproval", Summary: "Get a request for approval",
 	Method: get, Path: "/approvals/:id", May: cluster.MayView, Reach: Network,
@@ -51,7 +52,7 @@ var SetPolicy = declare[[]approvals.PolicyView](Spec{
 type SetPolicyRequest struct {
 	PolicyRef
 	Needs int    `json:"needs"` // How many people must approve, in addition to the requester: 1 to 10.
-	Role  string `json:"role"`  // The role that they must have.
+	Role  string `json:"role"`  // The role that they must have, such as security-officer.
 	// The version of the policy that you have read, or 0 if there was none. The call fails if it has
 	// changed since. By default any version is replaced.
 	Version *uint64 `json:"version,omitzero"`

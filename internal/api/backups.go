@@ -59,7 +59,7 @@ var SetBackupPlan = declare[backups.View](Spec{
 // SetBackupPlanRequest is the request of SetBackupPlan.
 type SetBackupPlanRequest struct {
 	Every int `json:"every"`       // The hours between two backups, from 1 to 168.
-	At    int `json:"at,omitzero"` // The hour of the day in UTC from which they are counted, from 0 to 23.
+	At    int `json:"at,omitzero"` // The hour of the day in UTC from which they are counted, from 0 to 23. The default is 0.
 }
 
 // TestDestinations writes a small file to destinations of this node, reads it back and deletes it.

@@ -17,7 +17,7 @@ const (
 	Expired         Code = "expired"         // Something that the request depends on has expired.
 	Refused         Code = "refused"         // The action is not possible now. If confirm is set, it is possible with those fields set to true.
 	Unconfirmed     Code = "unconfirmed"     // The change of a certificate needs "confirm": true.
-	NeedsApproval   Code = "needs_approval"  // A policy applies. Poll the request in approval, and repeat the call once it is approved.
+	NeedsApproval   Code = "needs_approval"  // A policy applies, and approval was requested. The request says whether to repeat the call.
 	Upgrade         Code = "upgrade"         // Some nodes must be upgraded first.
 	Full            Code = "full"            // A limit of the cluster has been reached.
 	NotMember       Code = "not_member"      // The node does not belong to a cluster.
@@ -32,10 +32,9 @@ const (
 	DiskFull        Code = "disk_full"       // The disk of the node is full.
 	DiskError       Code = "disk_error"      // The disk of the node has failed to write.
 	Internal        Code = "internal"        // An unexpected error. The message has a reference to the node's log.
-)
 
-// NeedsOneTimePassword is the error code of a login with a correct password that also needs a one-time password.
-const NeedsOneTimePassword Code = "needs_one_time_password"
+	NeedsOneTimePassword Code = "needs_one_time_password" // The password is correct, but the account also needs a one-time password.
+)
 
 // Error codes that only signing clients get.
 const (
@@ -54,7 +53,7 @@ const (
 
 // An Error is the reason why a request has failed.
 type Error struct {
-	Code     Code     `json:"code"`
+	Code     Code     `json:"code"`               // The kind of error, such as not_found. It does not change between versions.
 	Message  string   `json:"message"`            // For people. It can change between versions.
 	Approval string   `json:"approval,omitempty"` // The ID of the request for approval.
 	Confirm  []string `json:"confirm,omitempty"`  // Fields of the request that must be true to proceed.

@@ -5,7 +5,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// ListJobs returns the running and recent jobs of this node.
+// ListJobs returns the running jobs of this node and the last 200 that have ended, the newest first.
 var ListJobs = declare[[]acts.Job](Spec{
 	Name: "ListJobs", Summary: "List jobs",
 	Method: get, Path: "/jobs", May: cluster.MayView, Reach: Network,
@@ -21,5 +21,5 @@ var GetJob = declare[acts.Job](Spec{
 // GetJobRequest is the request of GetJob.
 type GetJobRequest struct {
 	ID   string `path:"id" json:"-"`    // The ID of the job.
-	Wait uint64 `query:"wait" json:"-"` // Seconds to wait for its end, up to 60.
+	Wait uint64 `query:"wait" json:"-"` // Seconds to wait for its end, up to 60. The default is not to wait.
 }

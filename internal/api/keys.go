@@ -135,5 +135,5 @@ type DestroyKeyRequest struct {
 // first. If there are none and no page is requested, the response is null.
 var ListDestroyedKeys = declare[[]cluster.Destruction](Spec{
 	Name: "ListDestroyedKeys", Summary: "List destroyed keys",
-	Method: get, Path: "/keys/destroyed", May: cluster.MayView, Reach: Network,
+	Method: get, Path: "/keys/destroyed", May: cluster.MayView, Reach: Network, NullIfEmpty: true,
 }, Page{})

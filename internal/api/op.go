@@ -58,6 +58,9 @@ type Spec struct {
 	// Lenient operations accept any JSON body and ignore it, as their released versions did.
 	Lenient bool
 
+	// NullIfEmpty operations can respond with null instead of an empty list, as their released versions did.
+	NullIfEmpty bool
+
 	// Produces is the media type of a File response.
 	Produces string
 

@@ -19,7 +19,7 @@ type ListSlotsResponse struct {
 	Node    string          `json:"node"`    // The name of this node.
 	Here    []slots.View    `json:"here"`    // The slots that have a token on this node.
 	Slots   []cluster.Slot  `json:"slots"`   // All slots of the cluster, ordered by label.
-	Removed []slots.Removed `json:"removed"` // Removed slots and tokens whose guards the cluster remembers.
+	Removed []slots.Removed `json:"removed"` // The removed slots and tokens whose security settings the cluster remembers.
 }
 
 // PreviewSlot returns what would come back if a slot were created on this node: a token that was

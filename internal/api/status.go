@@ -52,7 +52,7 @@ type ClusterName struct {
 // NodeStatus is the state of one node of the cluster.
 type NodeStatus struct {
 	Name    string     `json:"name"`                     // The name of the node.
-	Status  string     `json:"status"`                   // The state of its membership, such as connected.
+	Status  string     `json:"status"`                   // The state of its membership: initializing, connecting or connected. It stays connected while it is offline.
 	Answers bool       `json:"answers"`                  // Whether it is online.
 	WebConf string     `json:"webconf"`                  // The URL of its console.
 	Version string     `json:"version"`                  // The version of its program.

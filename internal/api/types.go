@@ -17,7 +17,7 @@ type File struct {
 	io.ReadCloser
 }
 
-// A StartedJob is the response 202 Accepted: the work continues on the node that has answered.
+// A StartedJob is a job in a response with the status 202. Poll it with GetJob, on the node that has answered.
 type StartedJob struct {
 	acts.Job
 }

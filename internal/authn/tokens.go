@@ -81,13 +81,13 @@ type Replica interface {
 	Apply(ctx context.Context, cmd cluster.Command, actor cluster.Actor) (uint64, error)
 }
 
-// A Token describes an API token, without its secret or the hash of that.
+// A Token describes an API token, without its secret or the hash of the secret.
 type Token struct {
-	ID      string              `json:"id"`
+	ID      string              `json:"id"` // its name with a random suffix; it is not secret
 	Name    string              `json:"name"`
-	Account string              `json:"account"`
-	Roles   []cluster.RoleGrant `json:"roles"`           // that it is limited to; empty: whichever the account has
-	Current []cluster.RoleGrant `json:"effective_roles"` // that both the token and the account have now
+	Account string              `json:"account"`         // the account for which it acts
+	Roles   []cluster.RoleGrant `json:"roles"`           // the roles that it is limited to; if empty, it has those of the account
+	Current []cluster.RoleGrant `json:"effective_roles"` // the roles that both the token and the account have now
 	Created time.Time           `json:"created"`
 	Expires time.Time           `json:"expires"`
 	Expired bool                `json:"expired"`
@@ -103,9 +103,9 @@ func describeToken(a cluster.Account, t cluster.APIToken, now time.Time) Token {
 
 // A TokenRequest says which token to create.
 type TokenRequest struct {
-	Name  string              `json:"name"`
-	Roles []cluster.RoleGrant `json:"roles,omitempty"` // some of the account's; empty: all
-	Days  int                 `json:"days,omitempty"`  // how long it is valid; 0: DefaultTokenDays
+	Name  string              `json:"name"`            // 1 to 63 lowercase letters, digits and hyphens; required
+	Roles []cluster.RoleGrant `json:"roles,omitempty"` // limits the token to some of the account's roles; all by default
+	Days  int                 `json:"days,omitempty"`  // how long it is valid: up to MaxTokenDays days, DefaultTokenDays by default
 }
 
 // CreateToken creates a token for the actor's account and returns its secret, which is stored nowhere. The caller must have verified

@@ -34,7 +34,7 @@ const (
 	Pending Cause = "pending"          // its slot is open, so the next backup has it
 	Closed  Cause = "slot-closed"      // the next backup after its slot is opened has it
 	NoCode  Cause = "no-recovery-code" // there is none, or it has not confirmed the owner
-	Stays   Cause = "cannot-leave"     // its HSM does not give it out
+	Stays   Cause = "cannot-leave"     // its HSM does not export it
 	NoECDH  Cause = "no-ecdh"          // its HSM does not wrap keys as backups need them
 )
 
@@ -43,23 +43,23 @@ var Causes = []Cause{Closed, NoCode, Stays, NoECDH, Pending}
 
 // A File is a stored backup.
 type File struct {
-	Node    string    `json:"node"`
-	Target  string    `json:"target"`
+	Node    string    `json:"node"`   // the node that created it
+	Target  string    `json:"target"` // the name of the destination
 	File    string    `json:"file"`
 	ID      string    `json:"id"`
 	Created time.Time `json:"created"`
-	Local   bool      `json:"local"` // it is lost together with its node
+	Local   bool      `json:"local"` // it is on the machine of that node, and is lost with it
 }
 
-// Key is the verdict on one key.
+// Key says how well one key is backed up.
 type Key struct {
 	Slot        string `json:"slot"`
 	Fingerprint string `json:"fingerprint"`
 	Label       string `json:"label"`
 	ID          string `json:"id"`
 	Status      Status `json:"status"`
-	Cause       Cause  `json:"cause,omitempty"`
-	Backup      File   `json:"backup,omitzero"` // the best one that restores it; of equally good ones, the newest
+	Cause       Cause  `json:"cause,omitempty"` // why it is outdated or missing
+	Backup      File   `json:"backup,omitzero"` // the best backup that restores it; of equally good ones, the newest
 
 	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
 }
@@ -74,7 +74,7 @@ func (k Key) Wanting() bool { return k.Status == Outdated || k.Status == Missing
 type Coverage struct {
 	Known  bool     `json:"known"`               // all nodes run a program that reports what its backups contain
 	Remote bool     `json:"remote"`              // a node has a destination on another machine
-	Guards Status   `json:"guards"`              // of accounts, policies and the settings of slots
+	Guards Status   `json:"guards"`              // the backup status of accounts, policies and the settings of slots
 	Codes  []string `json:"nodes_without_codes"` // nodes whose current codes are in no backup
 	Keys   []Key    `json:"-"`                   // by slot and label; without keys that are being destroyed
 }

@@ -22,7 +22,7 @@ const (
 type List struct {
 	Restored time.Time `json:"restored"`
 	By       string    `json:"by"`
-	Backup   string    `json:"backup"` // its ID
+	Backup   string    `json:"backup"` // the ID of the backup that was restored
 	From     string    `json:"from"`   // node that created it
 	Made     time.Time `json:"made"`
 	Finished time.Time `json:"finished,omitzero"`
@@ -33,20 +33,20 @@ type List struct {
 
 // An Item is one step of the checklist.
 type Item struct {
-	Name       string              `json:"name"` // cluster.ItemModules, ...
+	Name       string              `json:"name"` // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner" or "backup"
 	Title      string              `json:"title"`
 	State      State               `json:"state"`
 	Summary    string              `json:"summary"`
-	Left       []Task              `json:"left"` // of an open item
+	Left       []Task              `json:"left"` // what remains to be done, while it is open
 	Dismissals []cluster.Dismissal `json:"dismissals,omitempty"`
 }
 
 // A Task is one thing that is left of an item.
 type Task struct {
-	Name        string `json:"name"` // of a module, slot, key, account, client or node
+	Name        string `json:"name"` // the name of the module, slot, key, account, client or node
 	Slot        string `json:"slot,omitempty"`
-	Node        string `json:"node,omitempty"`        // where it is done; empty: on any
-	Fingerprint string `json:"fingerprint,omitempty"` // of a key
+	Node        string `json:"node,omitempty"`        // the node on which to do it; any if empty
+	Fingerprint string `json:"fingerprint,omitempty"` // the fingerprint, if it is about a key
 	Need        Need   `json:"need"`
 	Text        string `json:"text"`
 }

@@ -11,9 +11,9 @@ import (
 
 // A Dismissal is a person's request to end an item without doing it.
 type Dismissal struct {
-	Item   string `json:"item"`
-	Keys   []Key  `json:"keys,omitempty"` // of the item cluster.ItemKeys
-	Reason string `json:"reason"`
+	Item   string `json:"item"`           // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner" or "backup"; required
+	Keys   []Key  `json:"keys,omitempty"` // the keys to dismiss; required for the item cluster.ItemKeys, and refused for others
+	Reason string `json:"reason"`         // why, for the audit log; required
 }
 
 // A Key selects keys that are left: those with a Name, those of a Slot, or those with both.

@@ -22,10 +22,10 @@ type Overview struct {
 type RecipientView struct {
 	Name      string    `json:"name"`
 	Outlets   []Outlet  `json:"nodes"`
-	Offline   []string  `json:"offline_nodes,omitempty"` // that had it when they last answered
+	Offline   []string  `json:"offline_nodes,omitempty"` // offline nodes that had the recipient when they last answered
 	Delivered time.Time `json:"delivered,omitzero"`      // when it last accepted a message
 	By        string    `json:"delivered_by,omitempty"`
-	Failures  int       `json:"failures"` // attempts in a row
+	Failures  int       `json:"failures"` // the number of failed attempts in a row
 	Next      time.Time `json:"next_attempt,omitzero"`
 	Waiting   int       `json:"waiting"` // messages that it has not got yet
 }
@@ -147,7 +147,7 @@ func (v *RecipientView) delivered(at time.Time, by string) {
 // A TestResult says whether a recipient has accepted a test message.
 type TestResult struct {
 	Recipient string `json:"recipient"`
-	Node      string `json:"node,omitempty"` // that sent it
+	Node      string `json:"node,omitempty"` // the node that sent it
 	Delivered bool   `json:"delivered"`
 	Error     string `json:"error,omitempty"`
 }

@@ -5,25 +5,28 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
+	"path"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"strings"
-	"unicode"
 )
 
 const module = "github.com/keyferry/keyferry/"
 
-// A source has the comments and string constants of one package.
+// A source has the comments and constants of one package.
 type source struct {
 	comments  map[string]string // by "Name" or "Type.Field"
 	files     map[string]string // base name of the file that declares a variable
+	imports   map[string]string // import paths, by their last element
 	constants []constant
 }
 
 type constant struct {
 	name, typeName string
-	literal        string // with its quotes
+	value          string // as in the source: a literal with its quotes, or another expression
+	meaning        string // the comment at the end of its line
 }
 
 // sources reads the packages of the module as they are needed.
@@ -37,7 +40,7 @@ func (s *sources) source(importPath string) *source {
 	if p, ok := s.packages[importPath]; ok {
 		return p
 	}
-	p := &source{comments: map[string]string{}, files: map[string]string{}}
+	p := &source{comments: map[string]string{}, files: map[string]string{}, imports: map[string]string{}}
 	s.packages[importPath] = p
 	dir, ours := strings.CutPrefix(importPath, module)
 	if !ours {
@@ -45,13 +48,13 @@ func (s *sources) source(importPath string) *source {
 	}
 	paths, err := filepath.Glob(filepath.Join(s.root, dir, "*.go"))
 	s.err = cmp.Or(s.err, err)
-	for _, path := range paths {
-		if strings.HasSuffix(path, "_test.go") {
+	for _, name := range paths {
+		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.SkipObjectResolution)
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments|parser.SkipObjectResolution)
 		if s.err = cmp.Or(s.err, err); err == nil {
-			p.read(file, strings.TrimSuffix(filepath.Base(path), ".go"))
+			p.read(file, strings.TrimSuffix(filepath.Base(name), ".go"))
 		}
 	}
 	return p
@@ -65,6 +68,9 @@ func (p *source) read(file *ast.File, name string) {
 		}
 		for _, spec := range group.Specs {
 			switch spec := spec.(type) {
+			case *ast.ImportSpec:
+				importPath := strings.Trim(spec.Path.Value, `"`)
+				p.imports[path.Base(importPath)] = importPath
 			case *ast.TypeSpec:
 				p.readType(spec, cmp.Or(spec.Doc, group.Doc))
 			case *ast.ValueSpec:
@@ -93,78 +99,43 @@ func (p *source) readConstant(spec *ast.ValueSpec) {
 	if len(spec.Values) != 1 {
 		return
 	}
-	if value, ok := spec.Values[0].(*ast.BasicLit); ok && value.Kind == token.STRING {
-		c := constant{name: spec.Names[0].Name, literal: value.Value}
-		if t, ok := spec.Type.(*ast.Ident); ok {
-			c.typeName = t.Name
-		}
-		p.constants = append(p.constants, c)
+	c := constant{name: spec.Names[0].Name, value: types.ExprString(spec.Values[0]), meaning: spec.Comment.Text()}
+	if t, ok := spec.Type.(*ast.Ident); ok {
+		c.typeName = t.Name
 	}
+	p.constants = append(p.constants, c)
+}
+
+var literal = regexp.MustCompile(`^("[^"]*"|-?\d+)$`)
+
+// resolve returns the string or number that a name such as "Max" or "cluster.Max" stands for in a
+// package. It returns "" if the name is no constant, or one that has to be computed.
+func (s *sources) resolve(importPath, name string) string {
+	if literal.MatchString(name) {
+		return name
+	}
+	p := s.source(importPath)
+	if pkg, bare, ok := strings.Cut(name, "."); ok {
+		return s.resolve(p.imports[pkg], bare)
+	}
+	for _, c := range p.constants {
+		if c.name == name {
+			return s.resolve(importPath, c.value)
+		}
+	}
+	return ""
 }
 
 // values returns the constants of a named string type.
 func (s *sources) values(t reflect.Type) (list []constant) {
+	if t.Kind() != reflect.String {
+		return nil
+	}
 	for _, c := range s.source(t.PkgPath()).constants {
 		if c.typeName == t.Name() {
+			c.value = s.resolve(t.PkgPath(), c.name)
 			list = append(list, c)
 		}
 	}
 	return list
-}
-
-// describeType returns the comment of a type, without the Go name that it starts with.
-func (s *sources) describeType(t reflect.Type) string {
-	text := s.source(t.PkgPath()).comments[t.Name()]
-	return s.sentence(t, regexp.MustCompile(`^(An? )?`+regexp.QuoteMeta(t.Name())+` ((is|are) )?`).ReplaceAllString(text, ""))
-}
-
-// describeField returns the comment of a field of t, which may be promoted.
-func (s *sources) describeField(t reflect.Type, f reflect.StructField) string {
-	t = owner(t, f)
-	text := s.source(t.PkgPath()).comments[t.Name()+"."+f.Name]
-	return s.sentence(t, regexp.MustCompile(`^`+f.Name+` ((is|are) )?`).ReplaceAllString(text, ""))
-}
-
-var identifier = regexp.MustCompile(`(^|[^"\w])((?:[a-z]+\.)?[A-Z]\w+)`)
-
-// sentence turns a comment on t into a sentence for readers who do not know Go names: constants
-// become their values, and fields their JSON names.
-func (s *sources) sentence(t reflect.Type, comment string) string {
-	text := strings.Join(strings.Fields(comment), " ")
-	if text == "" {
-		return ""
-	}
-	var b strings.Builder
-	last := 0
-	for _, m := range identifier.FindAllStringSubmatchIndex(text, -1) {
-		name, rest := text[m[4]:m[5]], text[m[5]:]
-		// A capital letter at the start of a sentence proves nothing, unless a list of names follows.
-		starts := m[4] == 0 || strings.HasSuffix(text[:m[4]], ". ")
-		if starts && !strings.HasPrefix(rest, ",") && !strings.HasPrefix(rest, " or ") && !strings.Contains(name, ".") {
-			continue
-		}
-		b.WriteString(text[last:m[4]] + s.wireName(t, name))
-		last = m[5]
-	}
-	runes := []rune(b.String() + text[last:])
-	runes[0] = unicode.ToUpper(runes[0])
-	return strings.TrimSuffix(string(runes), ".") + "."
-}
-
-func (s *sources) wireName(t reflect.Type, name string) string {
-	importPath, bare := t.PkgPath(), name
-	if rest, ok := strings.CutPrefix(name, "cluster."); ok {
-		importPath, bare = module+"cluster", rest
-	}
-	if t.Kind() == reflect.Struct && strings.ToUpper(name) != name {
-		if f, ok := t.FieldByName(name); ok && jsonName(f) != "" {
-			return "`" + jsonName(f) + "`"
-		}
-	}
-	for _, c := range s.source(importPath).constants {
-		if c.name == bare && strings.ToUpper(name) != name {
-			return c.literal
-		}
-	}
-	return name
 }

@@ -129,6 +129,9 @@ func (s *schemas) responses(op *api.Operation, example json.RawMessage) *openapi
 		return responses
 	}
 	content := openapi3.NewContentWithJSONSchemaRef(s.of(op.Response))
+	if op.NullIfEmpty {
+		content[api.JSON].Schema = s.nullable(op.Response)
+	}
 	if example != nil {
 		content[api.JSON].Example = example
 	}
@@ -158,7 +161,7 @@ func (s *schemas) errorResponse() *openapi3.Response {
 	var b strings.Builder
 	b.WriteString("The request has failed. Later versions can add codes.\n\n| Code | Meaning |\n|---|---|\n")
 	for _, c := range s.values(reflect.TypeFor[api.Code]()) {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.Trim(c.literal, `"`), strings.TrimSpace(s.source(apiPackage).comments[c.name]))
+		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.Trim(c.value, `"`), strings.TrimSpace(s.source(apiPackage).comments[c.name]))
 	}
 	content := openapi3.NewContentWithJSONSchemaRef(s.of(reflect.TypeFor[api.ErrorResponse]()))
 	content[api.JSON].Example = api.ErrorResponse{Error: api.Error{Code: api.NotFound, Message: `there is no slot "payments"`}}

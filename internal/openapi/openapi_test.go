@@ -5,6 +5,8 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -74,6 +76,19 @@ func TestDocumentIsValid(t *testing.T) {
 						t.Errorf("%s %s: the field %s has no description", method, path, name)
 					}
 				}
+			}
+		}
+	}
+}
+
+// Descriptions come from Go comments, and their readers do not have the source.
+func TestDescriptionsHaveNoGoNames(t *testing.T) {
+	goName := regexp.MustCompile(`\b(nil|\w+\.go|[a-z]+\.[A-Z]\w+|[A-Z]\w+\.[A-Z]\w+|[A-Z]+[a-z]+[A-Z]\w*)\b`)
+	standardNames := []string{"WebAuthn", "SubjectPublicKeyInfo", "SerializePublicKey", "OpenAPI", "KiB"}
+	for _, line := range regexp.MustCompile(`"description": ".*`).FindAllString(api.OpenAPI, -1) {
+		for _, name := range goName.FindAllString(line, -1) {
+			if !isOperation(name) && !slices.Contains(standardNames, name) {
+				t.Errorf("%s is in a description: %s", name, line)
 			}
 		}
 	}

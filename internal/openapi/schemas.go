@@ -199,17 +199,7 @@ func (s *schemas) form(t reflect.Type) *openapi3.Schema {
 // described adds the comment of a field to its schema.
 func (s *schemas) described(schema *openapi3.SchemaRef, t reflect.Type, f reflect.StructField) *openapi3.SchemaRef {
 	text := s.describeField(t, f)
-	if f.Type == reflect.TypeFor[time.Duration]() {
-		text += " In nanoseconds."
-	}
-	if values := s.values(f.Type); len(values) > 0 && f.Type != reflect.TypeFor[api.Code]() && !strings.Contains(text, values[0].literal) {
-		var literals []string
-		for _, v := range values {
-			literals = append(literals, v.literal)
-		}
-		text += " Values: " + strings.Join(literals, ", ") + "." // not an enum, which a new value would break
-	}
-	if text = strings.TrimSpace(text); text == "" {
+	if text == "" {
 		return schema
 	}
 	if schema.Ref != "" {

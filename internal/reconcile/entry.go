@@ -55,7 +55,7 @@ func (o Object) certificate() bool { return o.Digest != Public }
 type Issuer struct {
 	Digest  string `json:"digest"`
 	Subject string `json:"subject,omitempty"` // digest; a renewed issuer has the same
-	By      string `json:"by,omitempty"`      // as for an Object
+	By      string `json:"by,omitempty"`      // digest of the name of its issuer; empty if it is self-signed
 	Beside  bool   `json:"beside,omitempty"`  // it has the ID of the key, and goes with it whatever it has issued
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/internal/certs"
 )
 
-// A Certificate is what people are shown of one.
+// Certificate describes the console's certificate.
 type Certificate struct {
 	Names       []string  `json:"names"` // hosts, wildcards and IP addresses
 	Issuer      string    `json:"issuer"`

@@ -23,25 +23,25 @@ type Jobs struct {
 	running map[string]*Job
 }
 
-// Job is one long piece of work, as of a moment.
+// A Job is work that continues on a node after the request that started it. Only that node knows it.
 type Job struct {
 	ID     string        `json:"id"`
-	Kind   string        `json:"kind"`   // "build", "import", "activate" or "restart"
-	Object string        `json:"object"` // "slot/payments"
-	Actor  cluster.Actor `json:"actor"`
-	State  string        `json:"state"` // JobRunning, JobDone or JobFailed
+	Kind   string        `json:"kind"`   // "build" (of a package), "import", "activate", "restart" or "drill"
+	Object string        `json:"object"` // what it works on, such as "slot/payments"
+	Actor  cluster.Actor `json:"actor"`  // who started it
+	State  string        `json:"state"`  // JobRunning, JobDone or JobFailed; it also fails if only some keys or slots do
 	Began  time.Time     `json:"began"`
-	Ended  time.Time     `json:"ended,omitzero"`
-	Done   int           `json:"done"` // of Total keys, or tokens
-	Total  int           `json:"total"`
-	Log    []JobLine     `json:"log"`
-	Error  string        `json:"error,omitempty"`
-	Result string        `json:"result,omitempty"` // SHA-256 of the package it made or imported
-	Report *ImportReport `json:"report,omitempty"`
+	Ended  time.Time     `json:"ended,omitzero"`   // zero while it is running
+	Done   int           `json:"done"`             // how many of Total are finished
+	Total  int           `json:"total"`            // the number of keys or tokens to work on
+	Log    []JobLine     `json:"log"`              // progress messages, for people
+	Error  string        `json:"error,omitempty"`  // why it failed
+	Result string        `json:"result,omitempty"` // SHA-256 of the package that it has created or imported
+	Report *ImportReport `json:"report,omitempty"` // for an import: the result for each key
 
-	Openings []Opening `json:"openings,omitempty"` // of an activation, by slot and node
+	Openings []Opening `json:"openings,omitempty"` // for an activation: the result for each slot and node
 
-	From string `json:"from,omitempty"` // of an import: "backup" or "escrow", where its keys are not from another node
+	From string `json:"from,omitempty"` // for an import: "backup" or "escrow", unless the keys are from another node
 
 	err  error
 	done chan struct{}

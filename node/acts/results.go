@@ -6,21 +6,21 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// ImportReport is what an import did.
+// An ImportReport is the result of importing a package.
 type ImportReport struct {
-	Package   string              `json:"package"`
+	Package   string              `json:"package"` // the ID of the package
 	Slot      string              `json:"slot"`
-	Imported  int                 `json:"imported"`
-	There     int                 `json:"already_there"`
-	Conflicts int                 `json:"conflicts"`
-	Failed    int                 `json:"failed"`
+	Imported  int                 `json:"imported"`      // the number of keys that were imported
+	There     int                 `json:"already_there"` // the number of keys that the token already had
+	Conflicts int                 `json:"conflicts"`     // the number of keys whose ID or label another key has
+	Failed    int                 `json:"failed"`        // the number of keys that could not be imported for other reasons
 	Keys      []syncpkg.KeyResult `json:"keys"`
-	Unkept    string              `json:"unkept,omitempty"` // attributes in which the imported keys are not on the token as the package names them
-	Receipt   bool                `json:"receipt"`          // signed, and known to the cluster
-	Restarts  []RestartResult     `json:"restarts"`
+	Unkept    string              `json:"unkept,omitempty"` // attributes that the token has stored differently than the package says
+	Receipt   bool                `json:"receipt"`          // whether the receipt is signed and recorded in the cluster
+	Restarts  []RestartResult     `json:"restarts"`         // the applications that were restarted afterwards
 }
 
-// RestartResult is what came of restarting one application on this node.
+// A RestartResult is the result of restarting one application on this node.
 type RestartResult struct {
 	App    string    `json:"application"`
 	OK     bool      `json:"ok"`
@@ -28,12 +28,14 @@ type RestartResult struct {
 	Again  time.Time `json:"again,omitzero"` // when it is tried again automatically
 }
 
-// Opening is the result for one slot on one node when people gave what they have for it.
+// An Opening is the result of an activation for one slot on one node.
 type Opening struct {
-	Slot   string `json:"slot"`
-	Node   string `json:"node"`
+	Slot string `json:"slot"`
+	Node string `json:"node"`
+	// Result is Opened, Waits (for more custodians), Changed (the code or the custodians, as requested), NotOpened or Unreachable
+	// (nothing was sent).
 	Result string `json:"result"`
-	Detail string `json:"detail,omitempty"`
+	Detail string `json:"detail,omitempty"` // an explanation, for people
 }
 
 // Results of an Opening.

@@ -53,11 +53,11 @@ type Health struct {
 type ShareNeed struct {
 	Slot      string    `json:"slot"`
 	Purpose   string    `json:"purpose"`
-	Request   string    `json:"request,omitempty"` // of whom asked for it, where people ask
-	Splits    []string  `json:"splits"`            // whose shares are needed
+	Request   string    `json:"request,omitempty"` // the ID of the change that custodians are asked to agree to, if there is one
+	Splits    []string  `json:"splits"`            // the shared codes of which shares are needed
 	Have      int       `json:"have"`
 	Threshold int       `json:"threshold"`
-	Until     time.Time `json:"until,omitzero"`   // when what has come is wiped
+	Until     time.Time `json:"until,omitzero"`   // when the shares that were entered are discarded
 	Detail    string    `json:"detail,omitempty"` // what was asked for, for people
 	By        string    `json:"by,omitempty"`     // who asked
 }

@@ -27,43 +27,44 @@ func New(h *acts.Host, passkeys *people.Passkeys) *Approvals {
 	return &Approvals{h: h, passkeys: passkeys}
 }
 
-// An ApprovalView is a request for approval as one person sees it.
+// A View is a request for approval, as one caller sees it. Unless Repeats is true, the last approval performs the action.
+// Otherwise the state stays "waiting" until the requester repeats the action, which is possible once Approved is true.
 type View struct {
 	ID      string                `json:"id"`
-	Hash    string                `json:"hash"` // of the exact act
-	Act     string                `json:"act"`
-	Object  string                `json:"object"`
-	Detail  string                `json:"detail,omitempty"`
+	Hash    string                `json:"hash"`              // identifies the exact action that is approved
+	Act     string                `json:"act"`               // the kind of action, such as "node.remove"
+	Object  string                `json:"object"`            // what it is about, such as "node/node2"
+	Detail  string                `json:"detail,omitempty"`  // the action, for people
 	Exactly string                `json:"exactly,omitempty"` // the command as indented JSON, without password hashes
-	Keys    []Key                 `json:"keys,omitempty"`    // all that it is about, by the hash
-	Reaches []Key                 `json:"reaches,omitempty"` // where it names none: the keys that it reaches as it is now; only of one request
-	Notes   []string              `json:"notes,omitempty"`   // what to know before one approves it; only of one request
-	Node    string                `json:"node"`
-	Asker   cluster.Actor         `json:"asker"`
+	Keys    []Key                 `json:"keys,omitempty"`    // the keys that the action names
+	Reaches []Key                 `json:"reaches,omitempty"` // if it names no keys, those that it would affect now; not in lists
+	Notes   []string              `json:"notes,omitempty"`   // what to know before approving it; not in lists
+	Node    string                `json:"node"`              // the node on which it was requested
+	Asker   cluster.Actor         `json:"asker"`             // who requested it
 	Created time.Time             `json:"created"`
-	Expires time.Time             `json:"expires"`
+	Expires time.Time             `json:"expires"` // when it expires, unless it has ended before
 	State   cluster.ApprovalState `json:"state"`
-	Has     int                   `json:"has"`   // approvals that count now
-	Needs   int                   `json:"needs"` // 0: none is needed any more
-	Votes   []cluster.Vote        `json:"votes"`
-	Void    []string              `json:"void,omitempty"` // accounts whose approval does not count any more
-	Ended   time.Time             `json:"ended,omitzero"`
-	Result  string                `json:"result,omitempty"`
+	Has     int                   `json:"has"`              // the number of approvals that count now
+	Needs   int                   `json:"needs"`            // the number of approvals required; 0 if the action needs none now, or is no longer possible
+	Votes   []cluster.Vote        `json:"votes"`            // the approvals that were given
+	Void    []string              `json:"void,omitempty"`   // accounts whose approval no longer counts
+	Ended   time.Time             `json:"ended,omitzero"`   // when it was used, rejected or withdrawn, or has failed
+	Result  string                `json:"result,omitempty"` // how it ended, for people
 
-	From     []string              `json:"from,omitempty"`     // slots that its keys come from
+	From     []string              `json:"from,omitempty"`     // the slots that its keys come from
 	Requires []cluster.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
 	Access   *whocan.Outlook       `json:"access,omitempty"`   // who would gain access; only while it waits
 
 	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
-	Stalled  string `json:"stalled,omitempty"`  // why it waits in vain, and what its requester can do
+	Stalled  string `json:"stalled,omitempty"`  // set if waiting cannot succeed: the reason, and what the requester can do
 
 	Approved  bool `json:"approved"`   // it has its approvals, and waits for the requester to repeat the action
-	Repeats   bool `json:"repeats"`    // the asker does it again once it is approved
-	Mine      bool `json:"mine"`       // asked for by who looks
+	Repeats   bool `json:"repeats"`    // whether the requester must repeat the action once it is approved
+	Mine      bool `json:"mine"`       // whether the caller has requested it
 	Owned     bool `json:"-"`          // Mine, or asked for by one of their API tokens: they may withdraw it, but only the token can repeat it
-	Voted     bool `json:"voted"`      // approved by who looks
-	MayDecide bool `json:"may_decide"` // who looks can approve or reject it now
-	MayReject bool `json:"may_reject"` // who looks can reject it, even if it is outdated
+	Voted     bool `json:"voted"`      // whether the caller has approved it
+	MayDecide bool `json:"may_decide"` // whether the caller can approve or reject it now
+	MayReject bool `json:"may_reject"` // whether the caller can reject it, even if it is outdated
 }
 
 // Ready tells whether an act on an HSM waits only for its asker to do it again.
@@ -200,10 +201,10 @@ func (a *Approvals) Withdraw(ctx context.Context, actor cluster.Actor, id string
 	return err
 }
 
-// A PolicyView is a policy, with who is there for it.
+// A PolicyView is a policy: how many people must approve a kind of action, and how many could.
 type PolicyView struct {
 	cluster.Policy
-	Could int `json:"could_approve"` // people, when one of those who could also asks
+	Could int `json:"could_approve"` // how many people could approve, if one of those with the role is the requester
 }
 
 // Spare is how many of those who could approve may be away.

@@ -14,7 +14,7 @@ import (
 
 // What somebody has to see before they approve an act: which keys it is about, and who else can log in as whom.
 
-// An AskedKey is a key that an act is about which others have to approve.
+// A Key is a key that a request for approval is about.
 type Key struct {
 	Slot        string `json:"slot"`
 	Label       string `json:"label"`

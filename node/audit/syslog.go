@@ -26,13 +26,13 @@ type SyslogConfig struct {
 	Facility    string // one of SyslogFacilities
 }
 
-// SyslogStatus is how sending goes.
+// SyslogStatus is the state of sending the audit log to a syslog server.
 type SyslogStatus struct {
-	Address   string    `json:"address"` // empty: not configured
+	Address   string    `json:"address"` // empty if none is configured
 	Connected bool      `json:"connected"`
-	Waiting   int       `json:"waiting"` // entries on disk that the sink has not confirmed
+	Waiting   int       `json:"waiting"` // entries on disk that the server has not confirmed
 	Since     time.Time `json:"since,omitzero"`
-	Sent      uint64    `json:"sent"`  // confirmed since this node started
+	Sent      uint64    `json:"sent"`  // entries confirmed since this node started
 	Error     string    `json:"error"` // why the last attempt failed; empty: it did not
 	ErrorTime time.Time `json:"error_time,omitzero"`
 }

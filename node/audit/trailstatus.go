@@ -8,17 +8,17 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// AuditStatus is how the audit trail is, as this node sees it.
+// AuditStatus is the state of the audit log, as this node sees it.
 type AuditStatus struct {
-	First       uint64        `json:"first"` // oldest entry that is kept; 0: there is none
-	Last        uint64        `json:"last"`
-	Entries     int           `json:"entries"`
-	CheckedFrom uint64        `json:"checked_from"` // the chain was computed again from here
-	CheckedTo   uint64        `json:"checked_to"`   // up to here
-	Damage      string        `json:"damage"`       // what is wrong with the trail; empty: nothing
+	First       uint64        `json:"first"`        // sequence number of the oldest entry that is kept; 0 if there is none
+	Last        uint64        `json:"last"`         // sequence number of the newest entry
+	Entries     int           `json:"entries"`      // the number of entries that are kept
+	CheckedFrom uint64        `json:"checked_from"` // the first entry for which this node has verified the hash chain
+	CheckedTo   uint64        `json:"checked_to"`   // the last entry for which it has
+	Damage      string        `json:"damage"`       // what is wrong with the log; empty if nothing was found
 	Signed      []AuditSigned `json:"signed"`       // the newest signature of each node
 	SignError   string        `json:"sign_error"`   // why this node could not sign at its last attempt
-	Alerts      int           `json:"alerts"`       // in the last AlertWindow
+	Alerts      int           `json:"alerts"`       // the number of security alerts in the last 24 hours
 	Syslog      SyslogStatus  `json:"syslog"`
 }
 

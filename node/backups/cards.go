@@ -23,8 +23,8 @@ const cardWaits = time.Hour
 
 // CardRequest is a request to a card, which somebody takes to where the card is.
 type CardRequest struct {
-	Text   string    `json:"request"` // for "keyferry card answer"
-	Number string    `json:"number"`  // which that shows, too
+	Text   string    `json:"request"` // the text for "keyferry card answer"
+	Number string    `json:"number"`  // a number to compare with the one that this command shows
 	Until  time.Time `json:"until"`
 }
 
@@ -113,16 +113,16 @@ func FindCard(s *cluster.State, name string) (cluster.BackupCard, error) {
 // CardsView is the smart cards for backups.
 type CardsView struct {
 	Need  int        `json:"need"`            // how many of those in use open the keys in backups; 0: the recovery code alone does
-	Check string     `json:"check,omitempty"` // of the backup key
+	Check string     `json:"check,omitempty"` // the check value of the backup key
 	Set   time.Time  `json:"set,omitzero"`
 	By    string     `json:"by,omitempty"`
 	Cards []CardView `json:"cards"`
 }
 
-// CardView is one card.
+// A CardView is a smart card that is registered for backups.
 type CardView struct {
 	Holder string    `json:"holder"`
-	Check  string    `json:"check"` // tells it from others
+	Check  string    `json:"check"` // a check value that distinguishes it from other cards
 	Used   bool      `json:"used"`  // it opens the keys in backups
 	Added  time.Time `json:"added"`
 	By     string    `json:"by"`

@@ -14,13 +14,13 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Stored is a file at one of this node's destinations or, without File, a destination that cannot be listed.
+// Stored is a backup file at one of this node's destinations or, without File, a destination that cannot be listed.
 type Stored struct {
-	Target  string    `json:"target"`
+	Target  string    `json:"target"` // the name of the destination
 	File    string    `json:"file"`
-	Size    int64     `json:"size"`
+	Size    int64     `json:"size"` // in bytes
 	Cluster string    `json:"cluster,omitempty"`
-	Node    string    `json:"node,omitempty"`
+	Node    string    `json:"node,omitempty"` // the node that created it
 	Created time.Time `json:"created,omitzero"`
 	Error   string    `json:"error,omitempty"` // why it cannot be read
 

@@ -25,9 +25,10 @@ type Trial struct {
 	Left    string      `json:"left,omitempty"` // the test file, if it could not be removed
 }
 
-// A TrialStep that has neither passed nor an error was not tried, because an earlier one failed.
+// A TrialStep is one step in the test of a destination. If it has neither passed nor an error, it was skipped because an
+// earlier one failed.
 type TrialStep struct {
-	Name   string `json:"name"`
+	Name   string `json:"name"` // such as "connect", "write", "list" or "read back"
 	Passed bool   `json:"passed"`
 	Error  string `json:"error,omitempty"`
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/keyferry/keyferry/internal/checklist"
 )
 
-// View is how the backups of all nodes stand.
+// A View is the state of the backups of all nodes.
 type View struct {
 	Code  *CodeView         `json:"recovery_code,omitempty"` // missing until there is one
 	Cards CardsView         `json:"cards"`
 	Every int               `json:"every"` // hours between two backups
-	At    int               `json:"at"`    // hour of the day, UTC
+	At    int               `json:"at"`    // the hour of the day in UTC from which they are counted
 	Nodes []NodeView        `json:"nodes"`
-	After *cluster.Restored `json:"restored,omitempty"` // the last restore of the whole cluster
-	Still []string          `json:"still_closed,omitempty"`
+	After *cluster.Restored `json:"restored,omitempty"`     // the last restore of the whole cluster
+	Still []string          `json:"still_closed,omitempty"` // accounts that a restore has disabled, and nobody has enabled since
 
 	Drills []cluster.Drill `json:"drills"` // the newest first
 
@@ -30,11 +30,11 @@ type View struct {
 // Coverage sums up which keys the stored backups restore.
 type Coverage struct {
 	backedup.Coverage
-	Complete  bool                    `json:"complete"`
+	Complete  bool                    `json:"complete"`            // stored backups restore all keys, settings and codes as they are now, but may be on the nodes themselves
 	Elsewhere bool                    `json:"survives"`            // it is complete with the backups on other machines alone
 	Restoring bool                    `json:"restoring,omitempty"` // keys of a lost cluster are not restored yet; the other fields do not count them
-	Count     map[backedup.Status]int `json:"keys"`
-	Files     []backedup.Needed       `json:"files"`
+	Count     map[backedup.Status]int `json:"keys"`                // the number of keys, by status
+	Files     []backedup.Needed       `json:"files"`               // the backups that are needed to restore the keys
 }
 
 // Drilled is the last drill that has passed with the current recovery code and cards; nil if there is none.
@@ -62,22 +62,22 @@ func (v View) IsLast(f Stored) bool {
 	})
 }
 
-// CodeView is what is known of the recovery code.
+// CodeView describes the recovery code, without revealing it.
 type CodeView struct {
-	Set       time.Time `json:"set"`
+	Set       time.Time `json:"set"` // when it was set
 	By        string    `json:"by"`
-	Check     string    `json:"check"`     // tells it from another one
-	Confirmed bool      `json:"confirmed"` // it knows the present owner of the cluster
+	Check     string    `json:"check"`     // a check value that distinguishes it from other codes
+	Confirmed bool      `json:"confirmed"` // whether it was entered since the cluster has its current owner
 }
 
-// NodeView are those of one node.
+// A NodeView is the state of one node's backups.
 type NodeView struct {
 	Node string              `json:"node"`
-	Runs []cluster.BackupRun `json:"targets"` // empty: it stores none
-	Good time.Time           `json:"good,omitzero"`
-	Next time.Time           `json:"next"`
+	Runs []cluster.BackupRun `json:"targets"`       // the last backup to each destination; empty if it stores none
+	Good time.Time           `json:"good,omitzero"` // when a backup last succeeded, at any destination
+	Next time.Time           `json:"next"`          // when the next one is scheduled
 
-	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // of a backup that was just created
+	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // keys that are not in the backup that was just created
 }
 
 // Overview tells how the backups stand, by the replicated state.

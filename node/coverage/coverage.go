@@ -22,11 +22,11 @@ const (
 	Incomplete     Presence = "incomplete" // the key is there, without its current names, public key object or certificates
 	Missing        Presence = "missing"
 	Differs        Presence = "differs"         // another key has its ID or its label there
-	NotExtractable Presence = "not extractable" // it is missing there, and can never come
+	NotExtractable Presence = "not extractable" // it is missing there, and cannot be copied
 	SlotDown       Presence = "slot down"       // the slot is closed there, or not there at all
 	Unknown        Presence = "unknown"         // the node does not answer, or has not listed its keys yet
 	Removed        Presence = "removed"         // it was there, and was removed there
-	LeftOut        Presence = "left out"        // the node takes no part, by the policy of the slot
+	LeftOut        Presence = "left out"        // the policy of the slot excludes the node
 )
 
 // Gap reports whether a node lacks a key that it is to have, as far as is known.
@@ -38,31 +38,31 @@ func (p Presence) Gap() bool {
 type KeyCoverage struct {
 	Slot    string              `json:"slot"`
 	Key     KeyName             `json:"key"`
-	Nodes   map[string]Presence `json:"nodes"`
+	Nodes   map[string]Presence `json:"nodes"`             // the state of the key, by node
 	Reasons map[string]string   `json:"reasons,omitempty"` // by node: why it is not present, and what to do
 
-	Lacking map[string]time.Time `json:"lacking_since,omitempty"` // by node: since when it is so there, where that is known
+	Lacking map[string]time.Time `json:"lacking_since,omitempty"` // by node: since when it has not been present, if that is known
 	Others  map[string]string    `json:"others,omitempty"`        // by node where it differs: fingerprint of the key that has its ID or label there
-	Ways    map[string]WayState  `json:"ways,omitempty"`          // by node where it is missing: what becomes of it, where keys travel by themselves
-	Same    [][]string           `json:"same_token,omitempty"`    // nodes that see one token in the slot, and so have one copy together
+	Ways    map[string]WayState  `json:"ways,omitempty"`          // by node where it is missing: how copying it stands
+	Same    [][]string           `json:"same_token,omitempty"`    // groups of nodes that see the same token, and so have only one copy
 
 	Deleted  map[string][]string `json:"deleted_objects,omitempty"` // by node: objects of the key that somebody has deleted there, and that other nodes have
 	Failures map[string]string   `json:"failures,omitempty"`        // by node: why several packages in a row have not brought or updated the key
 
-	Unverified []string `json:"unverified,omitempty"` // holders whose key matches by name only: see LastCopies
+	Unverified []string `json:"unverified,omitempty"` // nodes whose key matches by name only: see LastCopies
 
-	Deletion *Deletion `json:"deletion,omitempty"` // a program has deleted it on a node, or its certificates, and others are about to follow
+	Deletion *Deletion `json:"deletion,omitempty"` // set if a program has deleted it or its certificates on a node, and others are about to follow
 
-	Stays    bool                `json:"stays,omitempty"`    // no package can bring it to other nodes, and nobody can change that
-	Accepted *cluster.Acceptance `json:"accepted,omitempty"` // it stays where it is on purpose, by a person's word: nodes that lack it are no gap
+	Stays    bool                `json:"stays,omitempty"`    // it cannot be copied to other nodes, and that cannot be changed
+	Accepted *cluster.Acceptance `json:"accepted,omitempty"` // set if a person has accepted that it stays where it is: nodes that lack it are then no gap
 
-	Since   time.Time `json:"since"` // when the first node reported it
-	Holders []string  `json:"holders"`
-	Alone   bool      `json:"alone,omitempty"`            // it is on one token only, which one node sees, or those of Same
-	Device  bool      `json:"copied_by_device,omitempty"` // the HSMs copy the keys of the slot themselves
-	Hidden  bool      `json:"copies_unknown,omitempty"`   // they do, and all nodes see one token: how many copies there are, only the device knows
-	Certs   int       `json:"certificates"`
-	Differ  bool      `json:"certificates_differ,omitempty"` // not the same ones on all nodes that hold it
+	Since   time.Time `json:"since"`                         // when the first node reported it
+	Holders []string  `json:"holders"`                       // the nodes that have the key
+	Alone   bool      `json:"alone,omitempty"`               // it is on only one token, which several nodes may see
+	Device  bool      `json:"copied_by_device,omitempty"`    // the HSMs copy the keys of the slot themselves
+	Hidden  bool      `json:"copies_unknown,omitempty"`      // the HSMs copy keys and all nodes see one token, so only the device knows how many copies there are
+	Certs   int       `json:"certificates"`                  // the highest number of certificates that it has on a node
+	Differ  bool      `json:"certificates_differ,omitempty"` // its certificates are not the same on all nodes that have it
 	first   likeness  // of them
 	unlike  bool      // not all have the same names and objects, or these need a closer look
 
@@ -81,13 +81,13 @@ func likenessOf(h cluster.Held) likeness { return likeness{h.ID, h.Label, h.Stor
 // WhyStays says why the key cannot be copied, and what to do.
 func (k KeyCoverage) WhyStays() string { return ObstacleWords(k.obstacle) }
 
-// KeyName says which key it is.
+// A KeyName identifies a key.
 type KeyName struct {
-	ID          string `json:"id"`
-	Label       string `json:"label"`
-	Type        string `json:"type"`
-	Class       string `json:"class"`
-	Fingerprint string `json:"fingerprint"`
+	ID          string `json:"id"`          // CKA_ID, in hexadecimal
+	Label       string `json:"label"`       // CKA_LABEL
+	Type        string `json:"type"`        // such as "EC P-384", "RSA 2048" or "AES 256"
+	Class       string `json:"class"`       // cluster.PrivateKey or cluster.SecretKey
+	Fingerprint string `json:"fingerprint"` // the same on every node that has the key
 }
 
 // Leaves reports whether a program has deleted the key on a node, and the others follow by themselves.
@@ -337,16 +337,16 @@ func namedLike(held map[string]cluster.Inventory, key KeyName) map[name][]string
 	return names
 }
 
-// Summary counts a coverage.
+// A Summary counts keys by how completely the nodes have them.
 type Summary struct {
-	Keys       int      `json:"keys"`
-	Everywhere int      `json:"everywhere"` // present on every node
-	Gaps       int      `json:"gaps"`       // missing or differing somewhere, and nobody has accepted that
-	Stuck      int      `json:"stuck"`      // of these, keys that cannot travel: nobody can close the gap
-	Accepted   int      `json:"accepted"`   // missing somewhere, and that is accepted
-	Incomplete int      `json:"incomplete"` // on some node without its current names or objects; it may also be missing on others
-	Unknown    int      `json:"unknown"`    // complete as far as nodes answer
-	Alone      []string `json:"alone"`      // labels of keys that one node alone holds
+	Keys       int      `json:"keys"`       // all keys
+	Everywhere int      `json:"everywhere"` // keys that are present on every node
+	Gaps       int      `json:"gaps"`       // keys that are missing or differ on a node, unless that is accepted
+	Stuck      int      `json:"stuck"`      // those of Gaps that cannot be copied
+	Accepted   int      `json:"accepted"`   // keys that are missing on a node, which a person has accepted
+	Incomplete int      `json:"incomplete"` // keys that a node has without their current names or objects; they may also be missing on others
+	Unknown    int      `json:"unknown"`    // keys without a known gap, for which a node is offline or its slot is closed
+	Alone      []string `json:"alone"`      // labels of the keys that only one node has
 }
 
 // Open is how many gaps somebody can close.

@@ -14,7 +14,7 @@ import (
 // An EscrowCopy says whether the copy of a key in escrow can be relied on.
 type EscrowCopy struct {
 	State   cluster.EscrowVerdict `json:"state"`
-	Node    string                `json:"checked_by,omitempty"` // whose word decides
+	Node    string                `json:"checked_by,omitempty"` // the node whose check decides the state
 	Time    time.Time             `json:"checked,omitzero"`
 	Problem string                `json:"problem,omitempty"`   // why it has failed
 	Needs   string                `json:"waits_for,omitempty"` // what has to happen before it can be verified

@@ -11,14 +11,14 @@ import (
 
 // A Deletion is a key that a program has deleted on a node, and that others are about to destroy.
 type Deletion struct {
-	Node  string    `json:"node"` // on which it was deleted
+	Node  string    `json:"node"` // the node on which it was deleted
 	At    time.Time `json:"at"`
 	Due   time.Time `json:"due"`             // when the others follow
-	On    []string  `json:"on"`              // nodes that follow
+	On    []string  `json:"on"`              // the nodes that will delete it, too
 	Loss  bool      `json:"loss,omitempty"`  // it went with most keys of the token, so they follow only once a person says so
 	Certs bool      `json:"certs,omitempty"` // its certificates were deleted, and not the key
 
-	Postponed bool `json:"postponed,omitempty"` // Node did not confirm it at Due, so they follow only once a person says so
+	Postponed bool `json:"postponed,omitempty"` // the node did not confirm the deletion at Due, so the others follow only once a person says so
 }
 
 // Undecided reports whether the other nodes follow only once a person says so.

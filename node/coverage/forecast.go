@@ -25,9 +25,9 @@ type Forecast struct {
 type SlotForecast struct {
 	Slot  string   `json:"slot"`
 	Mode  string   `json:"mode"`
-	Opens bool     `json:"opens"`         // by itself
-	Why   string   `json:"why,omitempty"` // why it does not, and who must come
-	Apps  []string `json:"applications"`  // that use it on the node
+	Opens bool     `json:"opens"`         // whether it opens automatically
+	Why   string   `json:"why,omitempty"` // why it does not, and who must open it
+	Apps  []string `json:"applications"`  // the applications that use it on the node
 }
 
 // AppForecast is what becomes of one application on the node.

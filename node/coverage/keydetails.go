@@ -18,13 +18,13 @@ import (
 // KeyDetails is all that is known of one key.
 type KeyDetails struct {
 	KeyCoverage
-	Copies  []KeyCopy `json:"copies"`            // by node
-	Unlike  []Unlike  `json:"attributes_differ"` // between the copies
-	Beside  []KeyCert `json:"certificate_list"`  // beside it, on this node's token and elsewhere
+	Copies  []KeyCopy `json:"copies"`            // the key as each node has reported it
+	Unlike  []Unlike  `json:"attributes_differ"` // attributes that differ between the copies
+	Beside  []KeyCert `json:"certificate_list"`  // its certificates, on this node's token and elsewhere
 	Problem string    `json:"problem,omitempty"` // why Beside is not known
 
-	Escrowed   time.Time  `json:"in_escrow_since,omitzero"` // zero: it is not in escrow; see InEscrowSince
-	EscrowCopy EscrowCopy `json:"escrow_copy,omitzero"`     // zero: no copy is listed
+	Escrowed   time.Time  `json:"in_escrow_since,omitzero"` // zero if it is not in escrow; see InEscrowSince
+	EscrowCopy EscrowCopy `json:"escrow_copy,omitzero"`     // the state of its copy in escrow; zero if there is none
 }
 
 // KeyCopy is a key on one node, as that has reported it.
@@ -33,9 +33,9 @@ type KeyCopy struct {
 	cluster.Held
 }
 
-// KeyCert is a certificate that stands beside a key.
+// A KeyCert is a certificate that is stored with a key.
 type KeyCert struct {
-	Nodes   []string  `json:"nodes"`  // on which it stands
+	Nodes   []string  `json:"nodes"`  // the nodes that have it
 	SHA256  string    `json:"sha256"` // of its DER form; only the beginning where this node has not the certificate
 	Here    bool      `json:"here"`   // on this node's token; the rest is known only then
 	Label   string    `json:"label,omitempty"`

@@ -11,11 +11,11 @@ import (
 type Losses struct {
 	Node    string       `json:"node"`
 	Member  bool         `json:"member"`
-	Answers bool         `json:"answers"`
-	Owner   bool         `json:"owner"` // no other node that answers holds the owner key
-	Slots   []LossesSlot `json:"slots"` // in which it has a token
-	Keys    int          `json:"keys"`  // that it holds, in all slots
-	Alone   int          `json:"alone"` // of those: no other node does
+	Answers bool         `json:"answers"` // whether the node is online
+	Owner   bool         `json:"owner"`   // no other node that is online holds the owner key
+	Slots   []LossesSlot `json:"slots"`   // the slots in which it has a token
+	Keys    int          `json:"keys"`    // the number of its keys, in all slots
+	Alone   int          `json:"alone"`   // how many of them no other node has
 	Apps    []string     `json:"applications"`
 }
 

@@ -20,9 +20,9 @@ const (
 	PackageWaiting   PackageState = "waiting"   // a receiver has not imported it yet, and still can
 	PackageImported  PackageState = "imported"  // on each receiver
 	PackageFailed    PackageState = "failed"    // a receiver could not import all of its keys
-	PackageRefused   PackageState = "refused"   // a receiver does not take it
+	PackageRefused   PackageState = "refused"   // a receiver has refused it
 	PackageExpired   PackageState = "expired"   // before each receiver had imported it
-	PackageGone      PackageState = "gone"      // the node that made it does not keep the file any more
+	PackageGone      PackageState = "gone"      // the node that created it no longer stores the file
 	PackageWithdrawn PackageState = "withdrawn" // its receivers have left the cluster
 )
 
@@ -31,40 +31,40 @@ func PackageStates() []PackageState {
 	return []PackageState{PackageWaiting, PackageImported, PackageFailed, PackageRefused, PackageExpired, PackageGone, PackageWithdrawn}
 }
 
-// PackageView is a package as lists show it.
+// A PackageView is a package with its state on each receiver.
 type PackageView struct {
 	ID        string       `json:"id"`
 	Slot      string       `json:"slot"`
-	Source    string       `json:"source"`
-	Receivers []string     `json:"receivers"`
-	Keys      int          `json:"keys"`
-	Size      int64        `json:"size"`   // bytes
-	SHA256    string       `json:"sha256"` // of the file
+	Source    string       `json:"source"`    // the node that created it
+	Receivers []string     `json:"receivers"` // the nodes that can import it
+	Keys      int          `json:"keys"`      // the number of keys in it
+	Size      int64        `json:"size"`      // the size of the file in bytes
+	SHA256    string       `json:"sha256"`    // SHA-256 of the file
 	Created   time.Time    `json:"created"`
-	Expires   time.Time    `json:"expires"`
+	Expires   time.Time    `json:"expires"` // from then on, it cannot be imported
 	By        string       `json:"by,omitempty"`
-	Auto      bool         `json:"by_itself"` // made, carried and imported by the nodes themselves
+	Auto      bool         `json:"by_itself"` // the nodes create, send and import it automatically
 	State     PackageState `json:"state"`
-	Detail    string       `json:"detail"` // for people
-	On        []PackageOn  `json:"nodes"`  // the receivers, in their order; none where the cluster has no record
-	Here      bool         `json:"here"`   // this node keeps the file
-	Mine      bool         `json:"mine"`   // it was made here
-	ForMe     bool         `json:"for_this_node"`
+	Detail    string       `json:"detail"`        // the state, for people
+	On        []PackageOn  `json:"nodes"`         // the result on each receiver; empty if the cluster has no record of the package
+	Here      bool         `json:"here"`          // this node stores the file
+	Mine      bool         `json:"mine"`          // this node created it
+	ForMe     bool         `json:"for_this_node"` // this node is a receiver
 }
 
-// PackageOn is what came of a package on one of its receivers.
+// PackageOn is the state of a package on one of its receivers.
 type PackageOn struct {
 	Node      string       `json:"node"`
 	State     PackageState `json:"state"`
-	Known     bool         `json:"receipt"` // there is one, and the numbers are from it
+	Known     bool         `json:"receipt"` // whether there is a receipt; the numbers of keys are from it
 	Time      time.Time    `json:"time,omitzero"`
 	Imported  int          `json:"imported"`
 	Present   int          `json:"already_there"`
 	Failed    int          `json:"failed"`
 	Conflicts int          `json:"conflicts"`
-	Unkept    string       `json:"unkept,omitempty"`  // attributes in which the keys are not on the token as the package names them
+	Unkept    string       `json:"unkept,omitempty"`  // attributes that the token has stored differently than the package says
 	Reason    string       `json:"reason,omitempty"`  // why it was refused
-	Brought   string       `json:"brought,omitempty"` // by whom the receipt was carried here, where the node has not told it itself
+	Brought   string       `json:"brought,omitempty"` // who uploaded the receipt, if the node has not reported it itself
 }
 
 // ImportedOn reports whether a receiver has the package's keys.
@@ -218,16 +218,16 @@ func (v PackageView) words(on map[PackageState][]string) string {
 	return strings.Join(parts, "; ")
 }
 
-// Staged is a package file that this node keeps: one that it made, or one that was brought to it and
-// passed every check that needs no private key.
+// Staged is a package file that this node stores: one that it has created, or one that it has received and that has passed
+// every check that needs no private key.
 type Staged struct {
-	SHA256 string         `json:"sha256"`        // of the whole file
-	Size   int64          `json:"size"`          // bytes
-	Head   string         `json:"header_sha256"` // which receipts name
+	SHA256 string         `json:"sha256"`        // SHA-256 of the whole file
+	Size   int64          `json:"size"`          // the size of the file in bytes
+	Head   string         `json:"header_sha256"` // SHA-256 of the header, by which receipts refer to the package
 	Header syncpkg.Header `json:"header"`
-	KeyID  string         `json:"key_id"` // of the signature
-	Kept   time.Time      `json:"kept"`
-	Mine   bool           `json:"mine"`           // made here
+	KeyID  string         `json:"key_id"`         // identifies the key that signed it
+	Kept   time.Time      `json:"kept"`           // when this node stored it
+	Mine   bool           `json:"mine"`           // this node created it
 	Auto   bool           `json:"auto,omitempty"` // it is copied automatically
 }
 

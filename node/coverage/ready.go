@@ -20,29 +20,29 @@ type Wanted struct {
 	Nodes int    // that must have it; 0: as many as the slot asks for
 }
 
-// Readiness is on which nodes a key can be used.
+// Readiness says whether a key can be used on enough nodes.
 type Readiness struct {
 	Slot    string   `json:"slot"`
-	Key     KeyName  `json:"key,omitzero"` // absent until some node has a key of that name
-	Ready   bool     `json:"ready"`
-	Wanted  int      `json:"wanted"`  // nodes that must have it
-	Nodes   []string `json:"nodes"`   // of the slot, that have it
-	Missing []Lack   `json:"missing"` // the others of the slot
+	Key     KeyName  `json:"key,omitzero"` // zero until a node has a key with that name
+	Ready   bool     `json:"ready"`        // whether at least Wanted nodes have the key
+	Wanted  int      `json:"wanted"`       // how many nodes must have it
+	Nodes   []string `json:"nodes"`        // the participating nodes on which it is present
+	Missing []Lack   `json:"missing"`      // the other participating nodes
 }
 
-// Readinesses is on which nodes several keys can be used. It is ready when each key is, on the same nodes.
+// Readinesses says whether several keys can all be used on enough nodes.
 type Readinesses struct {
 	Slot   string      `json:"slot"`
-	Ready  bool        `json:"ready"`
-	Wanted int         `json:"wanted"` // nodes that must have all keys
-	Nodes  []string    `json:"nodes"`  // of the slot, that have all keys
-	Keys   []Readiness `json:"keys"`   // in the order of the request
+	Ready  bool        `json:"ready"`  // whether at least Wanted nodes have all keys
+	Wanted int         `json:"wanted"` // how many nodes must have all keys
+	Nodes  []string    `json:"nodes"`  // the participating nodes that have all keys
+	Keys   []Readiness `json:"keys"`   // each key, in the order of the request
 }
 
 // A Lack is a node that cannot use a key.
 type Lack struct {
 	Node   string    `json:"node"`
-	Reason string    `json:"reason"` // and what to do
+	Reason string    `json:"reason"` // why not, and what to do
 	Since  time.Time `json:"since,omitzero"`
 }
 

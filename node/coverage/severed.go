@@ -24,13 +24,13 @@ type TrustEdge struct {
 type Severed struct {
 	Trusting string           `json:"trusting"`
 	Trusted  string           `json:"trusted"`
-	Edge     TrustEdge        `json:"edge"`   // as it is now
-	Mutual   bool             `json:"mutual"` // trusted takes packages from trusting, and goes on to
+	Edge     TrustEdge        `json:"edge"`   // the trust as it is now
+	Mutual   bool             `json:"mutual"` // the trusted node accepts packages from the trusting one, and continues to
 	Slots    []SeveredSlot    `json:"slots"`
-	Packages []SeveredPackage `json:"packages"` // made, not imported, and refused from then on
-	Lacks    int              `json:"lacks"`    // keys of trusted that trusting does not have, in all slots
-	Only     int              `json:"only"`     // of those: no other node that it trusts has them
-	Got      int              `json:"got"`      // keys that trusting has imported from there, and keeps
+	Packages []SeveredPackage `json:"packages"` // packages that were created but not imported, and would be refused
+	Lacks    int              `json:"lacks"`    // the number of keys of Trusted that Trusting does not have, in all slots
+	Only     int              `json:"only"`     // how many of Lacks no other trusted node has
+	Got      int              `json:"got"`      // the number of keys that Trusting has imported from the other node, and keeps
 }
 
 // SeveredSlot is a slot that both nodes have.
@@ -38,8 +38,8 @@ type SeveredSlot struct {
 	Slot  string   `json:"slot"`
 	Lacks int      `json:"lacks"`
 	Only  int      `json:"only"`
-	Got   int      `json:"got"`  // by the packages that the cluster remembers
-	Ways  []string `json:"ways"` // nodes of this slot that trusting goes on to take keys from
+	Got   int      `json:"got"`  // the number of imported keys, according to the packages that the cluster remembers
+	Ways  []string `json:"ways"` // the nodes of this slot from which the trusting node still accepts keys
 }
 
 // SeveredPackage is a package on its way.

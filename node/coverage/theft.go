@@ -10,18 +10,17 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Theft is what is in strange hands when a node was stolen, or somebody took it over, and what declaring it stolen
-// takes back.
+// Theft is what is compromised if a node is stolen or taken over, and what declaring it stolen withdraws.
 type Theft struct {
 	Losses
-	Protector string     `json:"protector"` // what protects the codes that it has stored: one of cluster.Protectors
+	Protector string     `json:"protector"` // what protects its stored codes: "file", "passphrase", "credential" or "tpm"
 	Held      []TheftKey `json:"held"`
-	Packages  int        `json:"packages"` // for it or by it, not imported yet: they are withdrawn
-	Invites   int        `json:"invites"`  // open ones, all of which are withdrawn
+	Packages  int        `json:"packages"` // the number of pending packages from or for it, which are withdrawn
+	Invites   int        `json:"invites"`  // the number of open invitations, all of which are withdrawn
 	Since     time.Time  `json:"since,omitzero"`
 	By        string     `json:"by,omitempty"`
-	Record    string     `json:"record,omitempty"` // of a node that was declared stolen: for SettleStolen
-	Open      int        `json:"open"`             // keys that nobody has dealt with
+	Record    string     `json:"record,omitempty"` // identifies the theft, once the node was declared stolen; see SettleStolen
+	Open      int        `json:"open"`             // the number of keys that are not resolved yet
 }
 
 // TheftKey is a key that a stolen node holds.
@@ -29,13 +28,13 @@ type TheftKey struct {
 	Slot   string       `json:"slot"`
 	Mode   string       `json:"mode"` // who had the code of its token
 	Key    cluster.Held `json:"key"`
-	Others []string     `json:"others"`       // nodes that hold it, too
-	Apps   []string     `json:"applications"` // that use the slot
-	Name   string       `json:"name"`         // for SettleStolen
-	Dealt  time.Time    `json:"dealt,omitzero"`
+	Others []string     `json:"others"`         // nodes that hold it, too
+	Apps   []string     `json:"applications"`   // the applications that use the slot
+	Name   string       `json:"name"`           // identifies the key when it is marked as resolved; see SettleStolen
+	Dealt  time.Time    `json:"dealt,omitzero"` // when it was marked as resolved
 	By     string       `json:"by,omitempty"`
 
-	Escrow bool `json:"escrow,omitempty"` // see cluster.StolenKey
+	Escrow bool `json:"escrow,omitempty"` // the node had the master escrow key that opens it, and not the key itself
 }
 
 // TheftOf is what is compromised with a member.

@@ -31,15 +31,15 @@ type WayState string
 
 // States of a Way.
 const (
-	WayDue      WayState = "due"                    // a sender sends it now, or at Next
+	WayDue      WayState = "due"                    // a sender sends it now, or at its next attempt
 	WayGoing    WayState = "under way"              // it is in a package that the node has not answered
-	WayReleases WayState = "waits for release"      // a person has to say that it may go
+	WayReleases WayState = "waits for release"      // a person must release it
 	WayRemoved  WayState = "removed here"           // it was here, and a person has to say whether it comes back
 	WayDeleted  WayState = "deletion follows"       // a program has deleted it here, and the others are about to follow
-	WayByHand   WayState = "by hand"                // people make packages in this slot
-	WayBlocked  WayState = "cannot go as it is"     // Reason says why
-	WayByDevice WayState = "copied by the HSM"      // people have said that it does so itself
-	WayWaits    WayState = "waits for the receiver" // its slot is closed, or has not told what it holds
+	WayByHand   WayState = "by hand"                // people create the packages of this slot
+	WayBlocked  WayState = "cannot go as it is"     // something prevents it
+	WayByDevice WayState = "copied by the HSM"      // the policy leaves copying to the HSM
+	WayWaits    WayState = "waits for the receiver" // its slot is closed, or has not reported its keys
 )
 
 // retryFirst and retryMost bound the pause after a package that brought nothing: each is twice the one before.

@@ -16,10 +16,10 @@ type HeldCode struct {
 	Node      string            `json:"node"`
 	Mode      string            `json:"mode"`
 	State     cluster.SeatState `json:"state"`
-	Threshold int               `json:"threshold,omitempty"`    // so many custodians are needed
+	Threshold int               `json:"threshold,omitempty"`    // how many custodians are needed
 	Holders   []string          `json:"holders,omitempty"`      // accounts of the custodians
-	Protector string            `json:"protector,omitempty"`    // of the node key that seals a generated code
-	Rotate    int               `json:"rotate_every,omitempty"` // days
+	Protector string            `json:"protector,omitempty"`    // what protects the node key that encrypts a generated code
+	Rotate    int               `json:"rotate_every,omitempty"` // days after which a generated code is replaced
 	Due       time.Time         `json:"rotation_due,omitzero"`
 	cluster.CodeFacts
 }

@@ -60,7 +60,7 @@ type Identity interface {
 
 func New(h *acts.Host, around Around) *Escrow { return &Escrow{h: h, around: around} }
 
-// A View is all that people see of escrow.
+// A View lists the master escrow keys and the keys in escrow.
 type View struct {
 	Default string   `json:"default_slot"` // empty: there is no master escrow key yet
 	Masters []Master `json:"master_keys"`
@@ -73,8 +73,8 @@ type Master struct {
 	Label       string    `json:"label"`
 	Slot        string    `json:"slot"`
 	Active      bool      `json:"active"` // new keys are wrapped for it, where its slot is the default
-	Keys        int       `json:"keys"`   // in escrow that it opens
-	Nodes       []string  `json:"nodes"`  // whose HSMs have it
+	Keys        int       `json:"keys"`   // the number of keys in escrow that it opens
+	Nodes       []string  `json:"nodes"`  // the nodes whose HSMs have it
 	Created     time.Time `json:"created"`
 	By          string    `json:"by"`
 }
@@ -90,9 +90,9 @@ type Key struct {
 	Slot        string    `json:"slot"`
 	Since       time.Time `json:"since"`
 	By          string    `json:"by"`
-	Master      string    `json:"master_key"` // its label
-	SHA256      string    `json:"sha256"`     // of what is kept
-	Nodes       []string  `json:"nodes"`      // whose HSMs have the key now
+	Master      string    `json:"master_key"` // the label of its master escrow key
+	SHA256      string    `json:"sha256"`     // SHA-256 of the stored copy
+	Nodes       []string  `json:"nodes"`      // the nodes whose HSMs have the key now
 
 	Source string              `json:"added_on"` // node that listed the copy
 	Copy   coverage.EscrowCopy `json:"copy"`     // whether it can be relied on

@@ -19,8 +19,8 @@ import (
 
 // A Recovery says which key comes back, and where to.
 type Recovery struct {
-	Key  string `json:"key"`            // fingerprint or label
-	Slot string `json:"slot,omitempty"` // on this node; empty: where the key was
+	Key  string `json:"key"`            // the fingerprint or label of the key in escrow; required
+	Slot string `json:"slot,omitempty"` // the label of a slot on this node; by default the one where the key was
 }
 
 // Recover puts a key from escrow on this node's token. The first time it asks others to approve exactly this; once they have, it is

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// An Overview is that list.
+// An Overview lists the HSMs of all nodes.
 type Overview struct {
 	Slots     int   `json:"slots"` // one for each node that has a token in the slot
 	Connected int   `json:"connected"`
@@ -24,15 +24,15 @@ type HSM struct {
 	Module       string    `json:"module"`
 	Nickname     string    `json:"nickname,omitempty"`
 	Library      string    `json:"library,omitempty"` // its path; older versions do not report it
-	Version      string    `json:"version,omitempty"` // of the library
+	Version      string    `json:"version,omitempty"` // the version of the library
 	Manufacturer string    `json:"manufacturer,omitempty"`
 	Model        string    `json:"model,omitempty"`
 	Firmware     string    `json:"firmware,omitempty"`
 	Up           bool      `json:"up"` // the node is online, and its module works
 	Problem      string    `json:"problem,omitempty"`
-	Disabled     bool      `json:"disabled,omitempty"` // by an administrator
-	Told         time.Time `json:"told,omitzero"`      // when the node last told about its HSMs; zero: never
-	Offline      bool      `json:"offline,omitempty"`  // the node is
+	Disabled     bool      `json:"disabled,omitempty"` // an administrator has disabled the module
+	Told         time.Time `json:"told,omitzero"`      // when the node last reported its HSMs; zero if never
+	Offline      bool      `json:"offline,omitempty"`  // the node is offline
 	Next         *Next     `json:"next,omitempty"`
 	Tokens       []Token   `json:"tokens"`
 }
@@ -42,7 +42,7 @@ func (h HSM) Needs() bool {
 	return h.Next != nil || slices.ContainsFunc(h.Tokens, func(t Token) bool { return t.Next != nil })
 }
 
-// A Token is one of an HSM that is used for something, or of which a slot could be made.
+// A Token is a token of an HSM that is in use, or could be used for a slot.
 type Token struct {
 	Serial    string `json:"serial"`
 	Label     string `json:"label,omitempty"`

@@ -24,8 +24,8 @@ import (
 
 // NewNames are the names that a key gets. Empty ones stay as they are.
 type NewNames struct {
-	Label string `json:"label,omitempty"` // CKA_LABEL
-	ID    string `json:"id,omitempty"`    // CKA_ID, hexadecimal
+	Label string `json:"label,omitempty"` // the new label (CKA_LABEL); unchanged by default
+	ID    string `json:"id,omitempty"`    // the new ID (CKA_ID) in hexadecimal; unchanged by default
 }
 
 // An idError is about the new ID of a key, and not about its new label.

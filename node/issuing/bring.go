@@ -23,7 +23,7 @@ import (
 type BroughtKey struct {
 	NewKey
 	hsm.Carried
-	Public []byte `json:"public"` // SubjectPublicKeyInfo
+	Public []byte `json:"public"` // the public key, as SubjectPublicKeyInfo in DER: EC, or RSA with at least 2048 bits
 }
 
 // Receiver is the public key for which private keys are wrapped that people bring to a slot: a P-521 point.

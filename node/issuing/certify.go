@@ -16,12 +16,14 @@ import (
 // a renewal has the same issuer as before.
 type Order struct {
 	Wanted
-	IssuerSlot string `json:"issuer_slot,omitempty"` // of a CA key on this node
-	IssuerKey  string `json:"issuer_key,omitempty"`  // its fingerprint
-	SelfSigned bool   `json:"self_signed,omitempty"` // the key signs, also if a CA signed the current certificate
-	Serial     string `json:"serial,omitempty"`      // KeepSerial or NewSerial
-	Replaces   string `json:"replaces,omitempty"`    // SHA-256 of the certificate that the key has, so that none is replaced unseen
-	Planned    string `json:"planned,omitempty"`     // Plan.Digest, so that nothing else is signed
+	IssuerSlot string `json:"issuer_slot,omitempty"` // the slot of the CA key that signs, on this node
+	IssuerKey  string `json:"issuer_key,omitempty"`  // the fingerprint of the CA key that signs
+	SelfSigned bool   `json:"self_signed,omitempty"` // sign with the key itself, even if a CA signed the current certificate
+	// Serial is KeepSerial or NewSerial, for the serial number in a renewal. By default it is new, unless issued certificates are
+	// known to name it.
+	Serial   string `json:"serial,omitempty"`
+	Replaces string `json:"replaces,omitempty"` // SHA-256 of the key's current certificate, so that none is replaced by accident
+	Planned  string `json:"planned,omitempty"`  // the digest from a preview, so that nothing else is signed
 }
 
 // Certified is the status of a key that has just got a certificate.

@@ -23,8 +23,8 @@ import (
 
 // A KeyType is a type of key that people can choose.
 type KeyType struct {
-	Name  string `json:"name"`  // "ec-p256"
-	Words string `json:"words"` // "EC P-256"
+	Name  string `json:"name"`  // for requests, such as "ec-p256"
+	Words string `json:"words"` // for people, such as "EC P-256"
 
 	spec hsm.KeySpec
 }
@@ -34,16 +34,17 @@ const DefaultType = "ec-p256"
 
 // NewKey says which key to create.
 type NewKey struct {
-	Type  string `json:"type"`         // KeyType.Name; DefaultType where it is empty
-	Label string `json:"label"`        // CKA_LABEL
-	ID    string `json:"id,omitempty"` // CKA_ID, hexadecimal; a random one where it is empty
+	Type  string `json:"type"`         // the name of a key type that the token can create; DefaultType by default, and ignored in an import
+	Label string `json:"label"`        // the label (CKA_LABEL), by which programs find the key
+	ID    string `json:"id,omitempty"` // the ID (CKA_ID) in hexadecimal; by default 8 random bytes
 	// Decrypt lets an RSA key decrypt and an EC key agree on secrets, besides signing.
 	Decrypt bool `json:"decrypt,omitempty"`
-	// Uncertified keys get no certificate in Keyferry: the program that uses them has its own, or needs none.
+	// Uncertified is true if the key gets no certificate in Keyferry, because the program that uses it has its own, or needs none.
 	Uncertified bool `json:"uncertified,omitempty"`
-	// Kind is what the key is for: cluster.UseCA, UseOCSP or UseOther. Empty: what the slot allows, a CA first.
+	// Kind is what the key is for: cluster.UseCA, cluster.UseOCSP or cluster.UseOther. The default is the first of these that the
+	// slot allows.
 	Kind string `json:"use,omitempty"`
-	// Escrow keeps the key in escrow, too. Where that is not possible, there is no key.
+	// Escrow is whether to put the key into escrow, too. If that is not possible, no key is stored.
 	Escrow bool `json:"escrow,omitempty"`
 }
 
@@ -55,14 +56,14 @@ func (n NewKey) names(id []byte) string {
 	return fmt.Sprintf("%q, ID %x", n.Label, id)
 }
 
-// A Created key is where it is, and how it is found there.
+// Created describes a key that was created or imported.
 type Created struct {
 	Slot        string `json:"slot"`
 	Node        string `json:"node"`
-	Type        string `json:"type"`
+	Type        string `json:"type"` // such as "EC P-256"
 	Label       string `json:"label"`
-	ID          string `json:"id"`
-	Fingerprint string `json:"fingerprint"`
+	ID          string `json:"id"`          // CKA_ID, in hexadecimal
+	Fingerprint string `json:"fingerprint"` // identifies the key on all nodes
 }
 
 // Types are the types of keys that the token of a slot can create.

@@ -15,8 +15,8 @@ import (
 
 // A Consent is what a person says to an import with consequences.
 type Consent struct {
-	Confirm  bool   `json:"confirm,omitempty"`
-	Replaces string `json:"replaces,omitempty"` // SHA-256 of the certificate that the person saw, or NoCertificate; empty: any
+	Confirm  bool   `json:"confirm,omitempty"`  // proceed even if that changes what the key is for, or breaks what it has issued
+	Replaces string `json:"replaces,omitempty"` // SHA-256 of the certificate that the key must have now, or NoCertificate; by default any
 }
 
 // NoCertificate is the Consent.Replaces of a key without a certificate.

@@ -35,10 +35,10 @@ type Remarks struct {
 // A Part is one part of a certificate as people read it.
 type Part struct {
 	Name     string   `json:"name"`
-	Values   []string `json:"values"` // none: a renewal removes it
+	Values   []string `json:"values"` // none if a renewal removes it
 	Critical bool     `json:"critical,omitempty"`
-	Changed  bool     `json:"changed,omitempty"` // by a renewal
-	Before   []string `json:"before,omitempty"`  // where it is changed; none: it is new
+	Changed  bool     `json:"changed,omitempty"` // whether a renewal changes it
+	Before   []string `json:"before,omitempty"`  // the previous values, if it is changed; none if it is new
 }
 
 // String returns the values, and those that they replace.

@@ -17,7 +17,7 @@ import (
 // The cluster keeps what tokens do not: earlier certificates, pending requests, and certificates that were signed for others.
 // While a member's program is too old for that, each node keeps its own records.
 
-// A Kept certificate is one from the records of a key.
+// Kept is a certificate that a key has had or has issued.
 type Kept struct {
 	Certificate
 	Name     string    `json:"common_name,omitempty"`

@@ -19,19 +19,19 @@ import (
 // A Signing says what to issue for the request of another machine. The request's key, subject and key identifier are taken as
 // they are. Its use, hosts and name constraints are the defaults, and nothing else of it counts without Copy.
 type Signing struct {
-	Request []byte   `json:"request"` // PKCS #10, PEM or DER
-	Use     string   `json:"use,omitempty"`
-	Hosts   []string `json:"alternative_names,omitempty"`
-	Days    int      `json:"days,omitempty"`
+	Request []byte   `json:"request"`                     // the PKCS #10 request, in PEM or DER
+	Use     string   `json:"use,omitempty"`               // ForCA, ForTLS, ForOCSP or ForCode; by default the request decides
+	Hosts   []string `json:"alternative_names,omitempty"` // host names, IP addresses and e-mail addresses; by default those of the request
+	Days    int      `json:"days,omitempty"`              // validity, up to 14600; by default 7300 for ForCA, 397 for ForTLS, 365 for ForOCSP, 1095 for ForCode
 	Terms
 	Copy    bool   `json:"copy_extensions,omitempty"` // start from all extensions of the request, as for the renewal of another CA
-	Planned string `json:"planned,omitempty"`         // Plan.Digest, so that nothing else is signed
+	Planned string `json:"planned,omitempty"`         // the digest from a preview, so that nothing else is signed
 }
 
 // Signed is the certificate for a request.
 type Signed struct {
 	Chain  string `json:"chain"`  // the certificate and those of its issuers, in PEM
-	SHA256 string `json:"sha256"` // of the certificate
+	SHA256 string `json:"sha256"` // SHA-256 of the certificate
 	Plan   Plan   `json:"plan"`
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/internal/certs"
 )
 
-// A Certificate is one as people read it.
+// A Certificate is an X.509 certificate with its main fields.
 type Certificate struct {
 	Subject string    `json:"subject"`
 	Issuer  string    `json:"issuer"`
@@ -26,7 +26,7 @@ type Certificate struct {
 	Expired bool      `json:"expired,omitempty"`
 }
 
-// A Status is how far the certification of a key is.
+// Status is the certificate of a key, with its pending request and its history.
 type Status struct {
 	Slot        string        `json:"slot"`
 	Node        string        `json:"node"`

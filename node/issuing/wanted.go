@@ -10,30 +10,33 @@ import (
 	"github.com/keyferry/keyferry/internal/certs"
 )
 
-// Wanted says what a certificate is to contain. In a renewal, what is empty or equal to the current certificate keeps its bytes.
+// Wanted says what a certificate is to contain. In a renewal, fields that are empty or equal to the current certificate stay as
+// they are.
 type Wanted struct {
-	Use          string   `json:"use"`
-	Name         string   `json:"common_name"`
+	Use          string   `json:"use"`         // ForCA, ForTLS, ForOCSP or ForCode; required unless it is a renewal
+	Name         string   `json:"common_name"` // the common name (CN), up to 64 characters
 	Organization string   `json:"organization,omitempty"`
 	Unit         string   `json:"organizational_unit,omitempty"`
 	Locality     string   `json:"locality,omitempty"`
 	State        string   `json:"state,omitempty"`
 	Country      string   `json:"country,omitempty"`
 	Hosts        []string `json:"alternative_names,omitempty"` // host names, IP addresses and e-mail addresses
-	Days         int      `json:"days,omitempty"`              // 0: as before, or as usual for the use
+	// Days is the validity, up to 14600 days. By default a renewal keeps it; otherwise it is 7300 for ForCA, 397 for ForTLS, 365
+	// for ForOCSP and 1095 for ForCode. A certificate ends no later than its issuer.
+	Days int `json:"days,omitempty"`
 	Terms
 }
 
 // Terms are what an issuer decides about a certificate, besides its use and its lifetime.
 type Terms struct {
-	PathLength *int     `json:"path_length,omitempty"` // levels of CAs below a CA; NoLimit for any number
-	Permitted  []string `json:"permitted_names,omitempty"`
-	Excluded   []string `json:"excluded_names,omitempty"`
-	Policies   []string `json:"policies,omitempty"` // object identifiers
-	CRLs       []string `json:"crl_urls,omitempty"`
-	IssuerURLs []string `json:"issuer_urls,omitempty"`
-	OCSPURLs   []string `json:"ocsp_urls,omitempty"`
-	Remove     []string `json:"remove,omitempty"` // JSON names of fields that are to be empty
+	PathLength *int     `json:"path_length,omitempty"`     // levels of CAs allowed below a CA: 0 to 10, or NoLimit for any number
+	Permitted  []string `json:"permitted_names,omitempty"` // names that a CA may certify, such as example.com, 10.0.0.0/8 or email:example.com
+	Excluded   []string `json:"excluded_names,omitempty"`  // names that a CA may not certify, written like Permitted
+	Policies   []string `json:"policies,omitempty"`        // object identifiers of certificate policies
+	CRLs       []string `json:"crl_urls,omitempty"`        // URLs of the CRL distribution points
+	IssuerURLs []string `json:"issuer_urls,omitempty"`     // URLs of the issuer's certificate
+	OCSPURLs   []string `json:"ocsp_urls,omitempty"`       // URLs of OCSP responders
+	Remove     []string `json:"remove,omitempty"`          // parts of the subject and lists to leave empty, such as "country" or "crl_urls"
 }
 
 // NoLimit is the path length of a CA that may have any number of CAs below it.

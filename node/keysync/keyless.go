@@ -155,7 +155,7 @@ type KeylessCertificate struct {
 	ID      string                       `json:"id"` // CKA_ID, hexadecimal
 	Subject string                       `json:"subject"`
 	SHA256  string                       `json:"sha256"`
-	Nodes   map[string]coverage.Presence `json:"nodes"`             // those that take part in the slot
+	Nodes   map[string]coverage.Presence `json:"nodes"`             // its state on each node that takes part in the slot
 	Reasons map[string]string            `json:"reasons,omitempty"` // by node: why it is not present, and what to do
 }
 

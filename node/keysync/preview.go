@@ -22,17 +22,17 @@ import (
 type Preview struct {
 	Staged   coverage.Staged `json:"package"`
 	Keys     []PreviewKey    `json:"keys"`
-	New      int             `json:"new"`
-	There    int             `json:"already_there"`
+	New      int             `json:"new"`           // the number of keys that would be imported
+	There    int             `json:"already_there"` // the number of keys that the token already has
 	Conflict int             `json:"conflicts"`
 	Refused  int             `json:"refused"`
-	// Certificates that are missing beside keys which are there already, and are added to them.
+	// Certificates is the number of certificates that would be added to keys that the token already has.
 	Certificates int       `json:"certificates"`
-	Updated      int       `json:"updated"`           // keys that are there already, and may get other names and certificates
+	Updated      int       `json:"updated"`           // the number of existing keys that may get other names and certificates
 	Problem      string    `json:"problem,omitempty"` // why it cannot be imported now
 	Imported     time.Time `json:"imported,omitzero"` // when it was imported here before
-	Apps         []string  `json:"applications"`      // that would be restarted
-	Clock        string    `json:"clock,omitempty"`   // how far that of the source is off, if it is
+	Apps         []string  `json:"applications"`      // the applications that would be restarted
+	Clock        string    `json:"clock,omitempty"`   // how far the clock of the source is off, if it is
 }
 
 // PreviewKey is one key of a package, and what would become of it.

@@ -28,7 +28,7 @@ type Decisions struct {
 // Waiting is what people have to decide about the keys of one slot.
 type Waiting struct {
 	Slot     string       `json:"slot"`
-	Mode     string       `json:"mode"`     // of the slot's policy
+	Mode     string       `json:"mode"`     // the mode of the slot's synchronization policy
 	Releases []WaitingKey `json:"releases"` // keys that go as soon as somebody releases them
 	Removed  []WaitingKey `json:"removed"`  // keys that were removed on nodes, and that others still hold
 
@@ -38,13 +38,13 @@ type Waiting struct {
 // WaitingKey is a key that nodes lack until a person decides.
 type WaitingKey struct {
 	Key    coverage.KeyName     `json:"key"`
-	Nodes  []string             `json:"nodes"`          // that lack it, in order
+	Nodes  []string             `json:"nodes"`          // the nodes that lack it, sorted
 	From   []string             `json:"from,omitempty"` // nodes that could send it
 	At     map[string]time.Time `json:"at,omitempty"`   // by node: when it was removed there
 	Reason string               `json:"reason"`         // why it waits, the same for all keys of one policy
 
-	Deletion *coverage.Deletion `json:"deletion,omitempty"` // what becomes of a key of Waiting.Deletions unless somebody keeps it
-	BackedUp backedup.Fallback  `json:"backed_up,omitzero"` // what brings such a key back; zero where only certificates are deleted
+	Deletion *coverage.Deletion `json:"deletion,omitempty"` // for a deleted key: what happens unless somebody keeps it
+	BackedUp backedup.Fallback  `json:"backed_up,omitzero"` // what can restore a deleted key; zero if only certificates are deleted
 }
 
 // Waiting lists the slots of which keys wait for a person, by label.
@@ -116,19 +116,19 @@ func byName(keys map[string]*WaitingKey) []WaitingKey {
 
 // A Choice says which of the waiting keys of a slot somebody means.
 type Choice struct {
-	Slot  string   `json:"slot"`
-	Keys  []string `json:"keys,omitempty"`  // each by its fingerprint, its ID or its label
-	All   bool     `json:"all,omitempty"`   // all that wait at this moment, instead of Keys
-	Nodes []string `json:"nodes,omitempty"` // that get them; none: each for which they wait
+	Slot  string   `json:"slot"`            // the label of the slot; required
+	Keys  []string `json:"keys,omitempty"`  // fingerprints, IDs or labels of waiting keys
+	All   bool     `json:"all,omitempty"`   // all keys that are waiting now, instead of Keys
+	Nodes []string `json:"nodes,omitempty"` // only for these nodes; by default all for which the keys wait
 }
 
 // Decided is what was done about waiting keys.
 type Decided struct {
 	Slot  string   `json:"slot"`
-	Keys  int      `json:"keys"`
+	Keys  int      `json:"keys"` // the number of keys
 	Nodes []string `json:"nodes"`
 
-	Fingerprints []string `json:"fingerprints,omitempty"` // of the keys
+	Fingerprints []string `json:"fingerprints,omitempty"` // the fingerprints of the keys
 
 	BackedUp []backedup.Fallback `json:"backed_up,omitempty"` // what brings back keys that are now deleted everywhere
 }

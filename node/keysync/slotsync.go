@@ -16,16 +16,16 @@ import (
 
 // How the keys of a slot travel: what holds, what a change of it would do, and the modes of new slots.
 
-// SlotSync is how the keys of a slot travel, and how far they are.
+// SlotSync is the synchronization policy of a slot, with the number of keys that nodes still lack.
 type SlotSync struct {
 	Slot string `json:"slot"`
 	cluster.SyncPolicy
 	Takes []string                  `json:"takes_part"` // nodes that have a token in the slot and take part
-	Ways  map[coverage.WayState]int `json:"ways"`       // keys that nodes lack, counted once for each node, by what becomes of them
+	Ways  map[coverage.WayState]int `json:"ways"`       // the number of missing keys by state, counted once for each node that lacks them
 
-	Replicated []string `json:"seem_replicated,omitempty"` // nodes whose HSMs seem to copy keys themselves, as long as nobody has said so (ByDevice)
+	Replicated []string `json:"seem_replicated,omitempty"` // nodes whose HSMs seem to copy keys themselves, although the mode is not cluster.ByDevice
 
-	Objects []DataObject `json:"data_objects,omitempty"` // public ones that nodes hold, where they travel
+	Objects []DataObject `json:"data_objects,omitempty"` // the public data objects, if they are copied
 
 	AwaitBackup int `json:"awaiting_backup,omitempty"` // keys that are sealed once they are backed up
 }
@@ -115,12 +115,12 @@ func distinct(list []string) []string {
 type Foresight struct {
 	Slot    string                    `json:"slot"`
 	Policy  cluster.SyncPolicy        `json:"policy"`
-	Version uint64                    `json:"version"` // of the policy that it would replace
-	Now     map[coverage.WayState]int `json:"now"`     // keys that nodes lack, counted once for each node, by what becomes of them
-	Then    map[coverage.WayState]int `json:"then"`
-	Sealed  int                       `json:"sealed"` // keys that can leave no node any more as soon as this holds
-	Ways    []ForeseenWay             `json:"ways"`   // what changes first; at most maxForeseen
-	More    int                       `json:"more"`   // that are not listed
+	Version uint64                    `json:"version"` // the version of the policy that it would replace
+	Now     map[coverage.WayState]int `json:"now"`     // the number of missing keys by state, counted once for each node that lacks them
+	Then    map[coverage.WayState]int `json:"then"`    // the same under the new policy
+	Sealed  int                       `json:"sealed"`  // the number of keys that would become not extractable immediately
+	Ways    []ForeseenWay             `json:"ways"`    // up to 200 missing keys, starting with those whose state would change; see maxForeseen
+	More    int                       `json:"more"`    // how many more are not listed
 
 	SealedUnsaved int `json:"sealed_without_backup,omitempty"` // of Sealed: no stored backup restores them as they are
 	AwaitBackup   int `json:"awaiting_backup,omitempty"`       // keys that would be sealed once they are backed up

@@ -262,14 +262,14 @@ func (y *Files) Get(digest string) (coverage.Staged, error) {
 // File opens a package's file.
 func (y *Files) File(s coverage.Staged) (*os.File, error) { return os.Open(y.path(s.SHA256)) }
 
-// Inspection is what can be told of a package file without opening it.
+// An Inspection is the result of checking a package file without decrypting it.
 type Inspection struct {
 	Header    syncpkg.Header `json:"header"`
 	KeyID     string         `json:"key_id"`
-	Verified  bool           `json:"verified"` // source, signature, time and body are right, by this node's own state
-	Problem   string         `json:"problem,omitempty"`
-	Intact    bool           `json:"intact"` // the body is the one that the header names
-	ForMe     bool           `json:"for_this_node"`
+	Verified  bool           `json:"verified"`          // the source, signature, time and body are valid, as far as this node knows
+	Problem   string         `json:"problem,omitempty"` // why it is not verified
+	Intact    bool           `json:"intact"`            // the body is the one that the header names
+	ForMe     bool           `json:"for_this_node"`     // this node is a receiver
 	Digest    string         `json:"header_sha256"`
 	Signature string         `json:"signed_by,omitempty"`
 }

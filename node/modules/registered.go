@@ -51,10 +51,10 @@ type Entry struct {
 
 // A NewEntry is what people say of a module.
 type NewEntry struct {
-	Library  string            `json:"library"` // libraries.Library.ID
-	Nickname string            `json:"nickname"`
-	Name     string            `json:"name,omitempty"` // by which slots know it; empty: from the nickname
-	Settings map[string]string `json:"settings,omitempty"`
+	Library  string            `json:"library"`            // the ID of a library that is installed on this node
+	Nickname string            `json:"nickname"`           // the display name, up to 60 characters; required
+	Name     string            `json:"name,omitempty"`     // the name by which slots refer to it; derived from the nickname by default
+	Settings map[string]string `json:"settings,omitempty"` // values for the settings that the library lists, by name
 }
 
 // mostRegistered bounds how many modules people register: each is a process.
@@ -332,8 +332,8 @@ func (m *Modules) registered(name string) (registration, error) {
 
 // A Changes is what people change of a registered module.
 type Changes struct {
-	Nickname *string `json:"nickname,omitempty"`
-	Disabled *bool   `json:"disabled,omitempty"`
+	Nickname *string `json:"nickname,omitempty"` // the display name, up to 60 characters
+	Disabled *bool   `json:"disabled,omitempty"` // whether the module is disabled, which closes its slots; unchanged by default
 }
 
 var ErrDisabled = errors.New("an administrator has disabled it")

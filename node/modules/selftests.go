@@ -128,7 +128,7 @@ func (m *Modules) storeTest(module string, rec selfTested, names ...string) {
 type KeyLimit struct {
 	Slot   string `json:"slot"`
 	Module string `json:"module"`
-	Way    string `json:"way"` // hsm.OnlySend or hsm.OnlyReceive: what does not work
+	Way    string `json:"way"` // what does not work: hsm.OnlySend or hsm.OnlyReceive
 	Why    string `json:"why"`
 	Remedy string `json:"remedy,omitempty"` // what the maker documents about it
 }

@@ -24,10 +24,10 @@ type SealConfig struct {
 
 // Sealing says what protects the codes that a node keeps.
 type Sealing struct {
-	Protector string `json:"protector"`        // one of the cluster's protectors
-	Where     string `json:"where"`            // "a key in the file …"
+	Protector string `json:"protector"`        // cluster.ByFile, cluster.ByPassphrase, cluster.ByCredential or cluster.ByTPM
+	Where     string `json:"where"`            // the same, for people
 	Risk      string `json:"risk"`             // what that means when the machine is stolen, or restarts
-	Sealed    string `json:"sealed,omitempty"` // why the node key is not open; empty when it is
+	Sealed    string `json:"sealed,omitempty"` // why the node is sealed; empty if it is not
 }
 
 func (s Sealing) String() string { return s.Where }

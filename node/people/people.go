@@ -11,19 +11,19 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Person is what people may know of an account: everything but its password.
+// A Person is an account, without its password.
 type Person struct {
-	Name       string              `json:"name"`
+	Name       string              `json:"name"` // the name for logging in
 	FullName   string              `json:"full_name"`
 	Roles      []cluster.RoleGrant `json:"roles"`
-	Disabled   bool                `json:"disabled"`
+	Disabled   bool                `json:"disabled"`    // a disabled account cannot log in
 	MustChange bool                `json:"must_change"` // the password is temporary
 	Created    time.Time           `json:"created"`
-	By         string              `json:"by"`
-	Version    uint64              `json:"version"`             // of full name, roles and disabled
-	LastLogin  time.Time           `json:"last_login,omitzero"` // as far as the audit trail reaches back
-	Factors    []string            `json:"factors"`             // kinds of ways to log in besides the password
-	LockedOn   []string            `json:"locked_on,omitempty"` // nodes that take no password for now
+	By         string              `json:"by"`                  // who created it
+	Version    uint64              `json:"version"`             // increases when the full name, the roles or Disabled change
+	LastLogin  time.Time           `json:"last_login,omitzero"` // zero if the audit log has no login
+	Factors    []string            `json:"factors"`             // login methods besides the password: cluster.FactorTOTP, cluster.FactorPasskey or cluster.FactorCertificate
+	LockedOn   []string            `json:"locked_on,omitempty"` // nodes that currently refuse its password, after too many wrong ones
 }
 
 // A PersonChange is what a security officer decides about an account.

@@ -13,15 +13,14 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Session is one browser in which a person is logged in, on one node. ID names it to people and opens
-// nothing.
+// A Session is one browser in which a person is logged in, on one node. Its ID is not a credential.
 type Session struct {
 	ID      string    `json:"id"`
 	Node    string    `json:"node"`
 	Account string    `json:"account"`
-	Method  string    `json:"method"`
-	Address string    `json:"address"`
-	Browser string    `json:"browser"` // its family, as it says itself
+	Method  string    `json:"method"`  // how the person logged in, for people
+	Address string    `json:"address"` // the network address of the browser
+	Browser string    `json:"browser"` // the browser family, as the browser reports it
 	Began   time.Time `json:"began"`
 	Seen    time.Time `json:"last_seen"`
 }

@@ -46,40 +46,40 @@ const agreementLife = time.Hour
 
 // A Remains is what is left of a cluster, as one of its nodes sees it.
 type Remains struct {
-	Node     string        `json:"node"`               // that would be forced to rule
-	Obstacle string        `json:"obstacle,omitempty"` // why it cannot be; empty: it can
+	Node     string        `json:"node"`               // the node that would continue alone
+	Obstacle string        `json:"obstacle,omitempty"` // why it cannot be forced; empty if it can
 	Further  string        `json:"further,omitempty"`  // a node that answers and knows more than this one: force that one
-	Sentence string        `json:"sentence"`           // to be typed
+	Sentence string        `json:"sentence"`           // the sentence that confirms the forced recovery
 	Nodes    []RemainsNode `json:"nodes"`
 	Lost     []LostKey     `json:"lost"` // keys that no node has but those that are left behind, as far as is known
 	Changed  time.Time     `json:"changed,omitzero"`
 	Owner    bool          `json:"owner"` // this node holds the owner key, without which none can join
 
-	Acts      int `json:"acts"`      // under way when the majority was lost, on nodes that are left behind
-	Approvals int `json:"approvals"` // that wait
-	Packages  int `json:"packages"`  // on their way to this node or from it
+	Acts      int `json:"acts"`      // the number of actions that were running on the nodes left behind when the majority was lost
+	Approvals int `json:"approvals"` // the number of waiting requests for approval
+	Packages  int `json:"packages"`  // the number of pending packages from or for this node
 
 	Agreed []string `json:"agreed"` // people who have agreed
-	Has    int      `json:"has"`    // of them, those who count
+	Has    int      `json:"has"`    // how many of Agreed count
 	Needs  int      `json:"needs"`
-	Role   string   `json:"role,omitempty"` // that each of them must have
+	Role   string   `json:"role,omitempty"` // the role that those who agree must have
 }
 
-// RemainsNode is one node of it.
+// A RemainsNode is one node of a cluster that has lost its majority.
 type RemainsNode struct {
 	Name    string        `json:"name"`
 	Answers bool          `json:"answers"`
 	Voter   bool          `json:"voter"`
 	Last    time.Time     `json:"last,omitzero"` // when it last answered; zero: not since this node started
-	Reach   cluster.Reach `json:"reach"`         // how far its log went then; zero: not known
-	More    bool          `json:"more"`          // that is further than here
+	Reach   cluster.Reach `json:"reach"`         // how far its log went when it last answered, if that is known
+	More    bool          `json:"more"`          // its log goes further than that of this node
 	Keys    int           `json:"keys"`
-	Alone   int           `json:"alone"` // on no node that stays
+	Alone   int           `json:"alone"` // how many of its keys are on no node that stays
 }
 
 // LostKey is a key that would be on no node of the cluster any more. It is still in the HSM where it is.
 type LostKey struct {
-	Nodes []string     `json:"nodes"` // that have it
+	Nodes []string     `json:"nodes"` // the nodes that have it
 	Slot  string       `json:"slot"`
 	Mode  string       `json:"mode"` // who has the code of the token, on the first of them
 	Key   cluster.Held `json:"key"`

@@ -25,8 +25,8 @@ import (
 type Cards struct {
 	Need    int    `json:"need"`
 	Missing int    `json:"missing"` // how many must still be read
-	Text    string `json:"request"` // for "keyferry card answer"
-	Number  string `json:"number"`  // which that shows, too
+	Text    string `json:"request"` // the text for "keyferry card answer"
+	Number  string `json:"number"`  // a number to compare with the one that this command shows
 	Cards   []Card `json:"cards"`
 }
 

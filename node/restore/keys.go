@@ -26,16 +26,16 @@ import (
 
 // Opened is the keys in a backup, compared with what is on the tokens of this node.
 type Opened struct {
-	ID      string    `json:"id"` // for Choice
-	Until   time.Time `json:"until"`
-	Backup  string    `json:"backup"` // its id
+	ID      string    `json:"id"`     // identifies the opened backup in further requests
+	Until   time.Time `json:"until"`  // when it is closed automatically
+	Backup  string    `json:"backup"` // the ID of the backup
 	Cluster string    `json:"cluster"`
-	Node    string    `json:"node"` // that created it
+	Node    string    `json:"node"` // the node that created it
 	Created time.Time `json:"created"`
 	Foreign bool      `json:"other_cluster"` // it is of another cluster
 	Slots   []Slot    `json:"slots"`
-	Cards   *Cards    `json:"cards,omitempty"` // where smart cards protect the keys
-	Drill   string    `json:"drill,omitempty"` // of a drill that has waited for cards: its job
+	Cards   *Cards    `json:"cards,omitempty"` // set if smart cards protect the keys
+	Drill   string    `json:"drill,omitempty"` // the ID of the job, once a drill that has waited for cards has started
 
 	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // keys that the node had, and that are not in the backup
 }
@@ -50,16 +50,16 @@ type Slot struct {
 // Key is one key, and what would become of it.
 type Key struct {
 	Key    coverage.KeyName `json:"key"`
-	Action string           `json:"action"`        // ActionImport, ActionSkip or ActionConflict
-	Why    string           `json:"why,omitempty"` // of a conflict
-	Use    string           `json:"use"`           // what it is for: one of cluster.HeldKinds
+	Action string           `json:"action"`        // keysync.ActionImport, keysync.ActionSkip or keysync.ActionConflict
+	Why    string           `json:"why,omitempty"` // the cause of a conflict
+	Use    string           `json:"use"`           // what it is for: cluster.UseCA, cluster.UseOCSP, cluster.UseOther or cluster.UseEscrow
 	// Deleted says when the key was deleted on this node, by another program or a person. It comes back if somebody chooses it.
 	Deleted string `json:"deleted,omitempty"`
 	// Destroyed says when and by whom it was destroyed on every node. It comes back only if somebody says that they know that.
 	Destroyed string `json:"destroyed,omitempty"`
 
-	Approval string `json:"approval,omitempty"` // request that it waits for, since it was chosen
-	Job      string `json:"job,omitempty"`      // that imports it, since it was chosen
+	Approval string `json:"approval,omitempty"` // the ID of the request that it waits for, once it was chosen
+	Job      string `json:"job,omitempty"`      // the ID of the job that imports it, once it was chosen
 }
 
 // Chosen reports whether a key is restored where nobody chooses.

@@ -49,14 +49,14 @@ func NewUpload(around UploadAround) *Upload { return &Upload{around: around} }
 // ClusterView is what a backup would bring back.
 type ClusterView struct {
 	Cluster  string    `json:"cluster"`
-	Node     string    `json:"node"` // that created the backup
+	Node     string    `json:"node"` // the node that created the backup
 	Created  time.Time `json:"created"`
 	Program  string    `json:"program"`
 	Owner    string    `json:"owner"` // SHA-256 of the owner certificate
 	Nodes    []string  `json:"nodes,omitempty"`
 	Slots    []string  `json:"slots,omitempty"`
 	People   []Account `json:"people,omitempty"`
-	Keys     int       `json:"keys"`               // that the cluster had; they are not in the backup
+	Keys     int       `json:"keys"`               // the number of keys that the cluster had; they are restored separately
 	SameHSM  bool      `json:"same_hsm"`           // this machine has the HSM of the node that created it
 	Obstacle string    `json:"obstacle,omitempty"` // why it cannot be restored here
 	Approval *Approval `json:"approval,omitempty"` // what the policy on accounts asks for
@@ -79,7 +79,7 @@ type Approval struct {
 	Role  string `json:"role"`
 }
 
-// Credentials prove to be the owner of an account in a backup.
+// Credentials are the name and password of an account in a backup.
 type Credentials struct {
 	Name     string `json:"name"`
 	Password string `json:"password"`

@@ -123,7 +123,7 @@ func (d setting) number(text string) (int, error) {
 	return 0, acts.Refuse("%q is not a value for %s: enter a whole number of %s, at least 1, or nothing for the default", acts.Clipped(text), d.key, unitWords[d.unit])
 }
 
-// A SettingValue is one setting as it is.
+// Value is the current value of one setting.
 type Value struct {
 	Key    string `json:"key"`
 	Set    bool   `json:"set"`

@@ -113,13 +113,13 @@ func (l *limits) take(c cluster.SigningClient, now time.Time) time.Duration {
 
 // A NewClient is a program to be registered.
 type NewClient struct {
-	Name        string   `json:"name"`
-	Slot        string   `json:"slot"`
-	Keys        []string `json:"keys"`                  // labels, IDs or fingerprints; empty: all
-	Uses        []string `json:"uses"`                  // kinds of keys; empty: neither those of CAs nor of OCSP responders
-	Days        int      `json:"days"`                  // how long it is valid; 0: a year, or as long as the certificate
-	PerMinute   int      `json:"per_minute"`            // 0: DefaultPerMinute
-	Certificate []byte   `json:"certificate,omitempty"` // a file with its client certificate; without one it gets an access token
+	Name        string   `json:"name"`                  // 1 to 63 lowercase letters, digits and hyphens; required
+	Slot        string   `json:"slot"`                  // the label of the slot with its keys; required
+	Keys        []string `json:"keys"`                  // labels, IDs or fingerprints of the keys that it may use; all by default
+	Uses        []string `json:"uses"`                  // what those keys may be for: "ca", "ocsp" or "other"; only "other" by default
+	Days        int      `json:"days"`                  // how long it is valid: up to 1825 days, 365 by default, and no longer than its certificate
+	PerMinute   int      `json:"per_minute"`            // requests per minute that each node accepts: up to 1000000, DefaultPerMinute by default
+	Certificate []byte   `json:"certificate,omitempty"` // a file with its TLS client certificate; without one it gets an access token
 }
 
 // DefaultPerMinute is how many requests a program may send where nobody says otherwise.
@@ -130,7 +130,7 @@ const defaultDays = 365
 // Added is a program that was registered.
 type Added struct {
 	cluster.SigningClient
-	Token string `json:"access_token,omitempty"` // where it has no certificate; it is kept nowhere
+	Token string `json:"access_token,omitempty"` // its bearer token, unless it has a certificate; shown only once
 }
 
 // Add registers a program. Where others have to approve that, the error says so, and what is returned can be used from then on.

@@ -18,12 +18,12 @@ import (
 
 // A Request is what a program wants signed.
 type Request struct {
-	Slot      string `json:"slot,omitempty"` // where it is given, it has to be that of the program
-	Key       string `json:"key"`            // label, ID or fingerprint
-	Mechanism string `json:"mechanism"`
-	Hash      string `json:"hash,omitempty"`
-	Digest    string `json:"digest,omitempty"`  // base64
-	Message   string `json:"message,omitempty"` // base64; for Ed25519, which hashes itself
+	Slot      string `json:"slot,omitempty"`    // optional; if given, it must be the slot of the signing client
+	Key       string `json:"key"`               // the label, ID or fingerprint of the key
+	Mechanism string `json:"mechanism"`         // "rsa-pkcs1", "rsa-pss", "ecdsa", "ecdsa-raw" or "ed25519"; required
+	Hash      string `json:"hash,omitempty"`    // "sha256", "sha384" or "sha512"; required, except with Ed25519
+	Digest    string `json:"digest,omitempty"`  // the digest in base64; required, except with Ed25519
+	Message   string `json:"message,omitempty"` // only with Ed25519: the message in base64, up to 32 KiB before encoding
 }
 
 // Mechanisms.

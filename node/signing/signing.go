@@ -68,11 +68,12 @@ func fail(status int, code, format string, args ...any) *Error {
 	return &Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// A Signature is the answer to a Request.
+// A Signature is the result of a signing request.
 type Signature struct {
+	// Signature is in ASN.1 with "ecdsa", and r followed by s with "ecdsa-raw". With "rsa-pss", the salt is as long as the digest.
 	Signature []byte `json:"signature"`
-	Key       string `json:"key"`  // fingerprint
-	Node      string `json:"node"` // that has signed
+	Key       string `json:"key"`  // the fingerprint of the key
+	Node      string `json:"node"` // the node that has signed
 }
 
 // Sign signs what a program asks for, on this node or on another one that has the key in an open slot.
@@ -81,15 +82,15 @@ func (s *Signing) Sign(ctx context.Context, c Credential, r Request) (Signature,
 	return a.Signature, a.err()
 }
 
-// A PublicKey is what a program has to know of a key to build a signer, or a message with its certificates.
+// A PublicKey is the public part of a key that a signing client may use.
 type PublicKey struct {
-	Key          string   `json:"key"` // fingerprint
+	Key          string   `json:"key"` // the fingerprint of the key
 	Label        string   `json:"label"`
-	ID           string   `json:"id"`
+	ID           string   `json:"id"` // CKA_ID, in hexadecimal
 	Type         string   `json:"type"`
-	Mechanisms   []string `json:"mechanisms"`
-	PublicKey    string   `json:"public_key"`   // PEM
-	Certificates string   `json:"certificates"` // PEM: its own first, then those of the issuers; empty without one
+	Mechanisms   []string `json:"mechanisms"`   // the mechanisms with which it can sign
+	PublicKey    string   `json:"public_key"`   // in PEM
+	Certificates string   `json:"certificates"` // in PEM: its own first, then those of the issuers; empty if it has none
 }
 
 // Public tells about a key.

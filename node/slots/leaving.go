@@ -22,11 +22,11 @@ type Leaving struct {
 	Module string             `json:"module"`
 	Serial string             `json:"serial"`
 	Mode   string             `json:"mode"`
-	Keys   int                `json:"keys"`            // on the token, as far as the cluster knows
+	Keys   int                `json:"keys"`            // the number of keys on the token, as far as the cluster knows
 	Listed bool               `json:"listed"`          // the node has told at least once what is there
-	Alone  []coverage.KeyName `json:"alone"`           // of these: no other node holds them
-	Doomed []coverage.KeyName `json:"to_be_destroyed"` // of these: they are to be destroyed everywhere
-	Apps   []string           `json:"applications"`    // that use the slot here
+	Alone  []coverage.KeyName `json:"alone"`           // the keys that no other node has
+	Doomed []coverage.KeyName `json:"to_be_destroyed"` // the keys that are to be destroyed everywhere
+	Apps   []string           `json:"applications"`    // the applications that use the slot on this node
 	Last   bool               `json:"last"`            // no other node has the slot, so it ends with this
 	Keeps  bool               `json:"keeps_code"`      // the node alone knows the code, and keeps it: creating the slot again takes the token back
 	Lost   bool               `json:"code_lost"`       // custodians alone could rebuild the code, and cannot any more

@@ -19,19 +19,23 @@ import (
 
 // NewSlot says which slot to create on this node.
 type NewSlot struct {
-	Label  string `json:"label"`
-	Module string `json:"module,omitempty"` // when empty: that of the token that comes back or was lost in a restore, or the first one
+	Label  string `json:"label"`            // the label of the slot, up to 32 bytes; required
+	Module string `json:"module,omitempty"` // the PKCS#11 module; by default that of the token that comes back or was lost in a restore, or the first one
+	// Mode is required. It says who has the code: only the node (cluster.Generated), only people (cluster.Manual), or both
+	// ("kept", for an existing token).
 	Mode   string `json:"mode"`
-	Code   []byte `json:"code,omitempty"`   // manual mode
-	Serial string `json:"serial,omitempty"` // take this token, which is there already and has that code, instead of a new one
-	// Sync is how keys travel, where this creates the slot: see UsualSync. Empty: by hand; where a token without keys is taken,
-	// as usual; where a token or its keys come back, as in their earlier slot.
+	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual mode, or the current code of an existing token
+	Serial string `json:"serial,omitempty"` // the serial number of an existing token to use; by default a new one is created
+	// Sync is how keys are copied if this creates the slot: cluster.Automatic, cluster.OnApproval or cluster.ByHand; see UsualSync.
+	// In the API, the default is cluster.Automatic, unless a policy requires approval for that or the token already has keys. A
+	// token that comes back keeps the setting of its earlier slot.
 	Sync string `json:"sync,omitempty"`
 
-	// What has to be confirmed, where it is so: see Unconfirmed.
-	ReplaceCode bool `json:"replace_code,omitempty"` // the token gets another code, which programs that use it do not know
-	OpenAlone   bool `json:"open_alone,omitempty"`   // this node opens the slot alone, and people guard its code on others
-	SendKeys    bool `json:"send_keys,omitempty"`    // the keys of the token go to other nodes at once
+	// Confirmations that may be required: see acts.Unconfirmed.
+
+	ReplaceCode bool `json:"replace_code,omitempty"` // confirms that the token gets a new code, which programs that use it do not know
+	OpenAlone   bool `json:"open_alone,omitempty"`   // confirms that this node opens the slot automatically, although people have its code on others
+	SendKeys    bool `json:"send_keys,omitempty"`    // confirms that the keys of the token are copied to other nodes immediately
 }
 
 // UsualMode is the mode of a slot that is created without a choice, on a node that has no token in it. seats are those of

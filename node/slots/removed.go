@@ -20,7 +20,7 @@ import (
 type Removed struct {
 	Slot      string             `json:"slot"`
 	Current   bool               `json:"current"` // the slot still exists
-	Keys      int                `json:"keys"`    // that only its removed tokens have
+	Keys      int                `json:"keys"`    // the number of keys that only its removed tokens have
 	Partition cluster.Partition  `json:"partition"`
 	Sync      cluster.SyncPolicy `json:"sync"`
 	Tokens    []RemovedToken     `json:"tokens"`
@@ -132,11 +132,11 @@ func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) 
 
 // A Return is what is remembered for a slot that is about to be created on this node.
 type Return struct {
-	Serial    string              `json:"serial,omitempty"` // of the token that comes back; empty: none does
+	Serial    string              `json:"serial,omitempty"` // the serial number of the token that comes back; empty if none does
 	Module    string              `json:"module,omitempty"`
-	Mode      string              `json:"mode,omitempty"`       // in which it comes back without a choice
+	Mode      string              `json:"mode,omitempty"`       // the mode in which it comes back by default
 	KeepsCode bool                `json:"keeps_code,omitempty"` // only this node knows its code
-	Sync      *cluster.SyncPolicy `json:"sync,omitempty"`       // of the removed slot that comes back with it
+	Sync      *cluster.SyncPolicy `json:"sync,omitempty"`       // the policy of the removed slot that comes back with it
 	Note      string              `json:"note,omitempty"`       // all of that for people; also where only keys could come back
 }
 

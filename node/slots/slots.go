@@ -142,26 +142,26 @@ func (s *table) Nudge() {
 	}
 }
 
-// View is what this node knows of a slot: its own token there, with the state of this moment.
+// A View is the current state of this node's token in a slot.
 type View struct {
 	Label  string            `json:"label"`
 	Node   string            `json:"node"`
-	Module string            `json:"module"`
-	Serial string            `json:"serial"`
-	Mode   string            `json:"mode"`
+	Module string            `json:"module"` // the name of the PKCS#11 module
+	Serial string            `json:"serial"` // the serial number of the token
+	Mode   string            `json:"mode"`   // who has the code: the node (cluster.Generated), people (cluster.Manual) or custodians (cluster.Shared)
 	State  cluster.SeatState `json:"state"`
-	Reason string            `json:"reason,omitempty"`
-	Since  time.Time         `json:"since"`        // of an open slot: when it was opened
-	By     string            `json:"by,omitempty"` // who opened it
-	Keys   int               `json:"keys"`
-	Loose  int               `json:"loose,omitempty"` // incomplete objects on the token
-	Listed time.Time         `json:"listed,omitzero"` // when the cluster last learned which keys are there
-	Min    int               `json:"min_code"`
-	Max    int               `json:"max_code"`
-	Tried  time.Time         `json:"code_tried,omitzero"` // when the token last took the stored code
-	Waits  bool              `json:"waits,omitempty"`     // keys neither come nor leave before somebody has let the node take part: see Admit
+	Reason string            `json:"reason,omitempty"`    // why it is in this state, for people
+	Since  time.Time         `json:"since"`               // when the slot was opened, if it is open
+	By     string            `json:"by,omitempty"`        // who opened it
+	Keys   int               `json:"keys"`                // the number of keys on the token, as of Listed
+	Loose  int               `json:"loose,omitempty"`     // the number of incomplete objects on the token
+	Listed time.Time         `json:"listed,omitzero"`     // when the cluster last learned which keys are there
+	Min    int               `json:"min_code"`            // the minimum length of the token's code
+	Max    int               `json:"max_code"`            // the maximum length of the token's code
+	Tried  time.Time         `json:"code_tried,omitzero"` // when the token last accepted the stored code
+	Waits  bool              `json:"waits,omitempty"`     // no keys are copied to or from the token until it is admitted: see Admit
 
-	Custodians bool `json:"waits_for_custodians,omitempty"` // it waits, and takes part once they have given it their code
+	Custodians bool `json:"waits_for_custodians,omitempty"` // it takes part once the custodians have given it their code
 
 	Fixed     bool                 `json:"code_fixed,omitempty"` // only the tools of the HSM can change its code
 	FixedKeys bool                 `json:"keys_fixed,omitempty"` // its module cannot rename keys

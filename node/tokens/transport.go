@@ -63,7 +63,7 @@ func TransportKeysIn(objects hsm.Objects) ([]TransportKey, error) {
 			list = append(list, TransportKey{string(k.ID), k.Ref, hsm.SchemeRSA, k.Public})
 		}
 	}
-	slices.SortFunc(list, func(a, b TransportKey) int { // the first one of all has the mark: see node/marks.go
+	slices.SortFunc(list, func(a, b TransportKey) int { // the first one of all has the mark: see node/inventory/marks.go
 		return cmp.Or(strings.Compare(a.Scheme, b.Scheme), strings.Compare(a.ID, b.ID))
 	})
 	return list, nil

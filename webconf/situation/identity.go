@@ -10,13 +10,13 @@ import (
 // An Identity says which problem it is. It is the same on every node that sees the problem, does not change with the times and
 // counts in its text, and never contains the label of a key.
 type Identity struct {
-	ID      string `json:"id"`
-	Kind    string `json:"kind"`
-	Node    string `json:"node,omitempty"`    // that it concerns
+	ID      string `json:"id"`                // the same on every node, for as long as the problem lasts
+	Kind    string `json:"kind"`              // the kind of problem, for programs
+	Node    string `json:"node,omitempty"`    // the node that it concerns
 	Subject string `json:"subject,omitempty"` // the slot, module, application, destination or account that it concerns
 
-	// Parts is set where one sentence sums up problems that begin and end separately. It is a pointer to keep Problem comparable.
-	Parts *[]Problem `json:"parts,omitempty"`
+	// Parts is set where one sentence sums up problems that begin and end separately.
+	Parts *[]Problem `json:"parts,omitempty"` // a pointer, to keep Problem comparable
 }
 
 // A Kind is a sort of problem. Each has a row in docs/guides/notifications.md.

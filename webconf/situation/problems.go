@@ -14,11 +14,11 @@ import (
 // A Problem is something that does not work as it should, and what to do about it.
 type Problem struct {
 	Identity
-	Severity string `json:"severity"` // bad, warn or info
-	Text     string `json:"text"`
-	Remedy   string `json:"remedy"`
-	Path     string `json:"-"` // the page where it can be dealt with
-	Action   string `json:"-"` // what the link there says
+	Severity string `json:"severity"` // "bad", "warn" or "info"
+	Text     string `json:"text"`     // what is wrong, for people
+	Remedy   string `json:"remedy"`   // what to do, for people
+	Path     string `json:"-"`        // the page where it can be dealt with
+	Action   string `json:"-"`        // what the link there says
 }
 
 // Severities.
