@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -17,22 +18,58 @@ func (c *Cluster) CatchUp(ctx context.Context) bool {
 	if p == nil {
 		return false
 	}
-	var committed uint64
-	for committed == 0 {
-		leader, answered := p.leader(), false
-		reign, cancel := c.reign(ctx, p, leader, 0)
-		committed, answered = c.askCommitted(reign, p, leader)
-		cancel()
-		if !answered && p.leader() == leader || committed == 0 && !c.pause(ctx, outcomeLook) {
-			return false
-		}
-	}
-	for !c.includes(p, committed) {
+	committed := c.sharedCommitted(ctx, p)
+	for committed > 0 && !c.includes(p, committed) {
 		if !c.pause(ctx, time.Millisecond) {
 			return false
 		}
 	}
-	return true
+	return committed > 0
+}
+
+// A commitQuery lets concurrent callers share one question to the leader, so that a burst of
+// requests needs one connection.
+type commitQuery struct {
+	begun atomic.Uint64 // number of the latest question
+	turn  chan struct{} // held while asking, and guards the fields below
+
+	answered  uint64 // number of the question that committed answers
+	committed uint64
+}
+
+// sharedCommitted returns the answer to a question that was asked after the call began. An earlier
+// one could miss a change that the caller has just made elsewhere.
+func (c *Cluster) sharedCommitted(ctx context.Context, p *part) uint64 {
+	q := &c.commitQuery
+	before := q.begun.Load()
+	select {
+	case q.turn <- struct{}{}:
+		defer func() { <-q.turn }()
+	case <-ctx.Done():
+		return 0
+	}
+	if q.answered > before {
+		return q.committed
+	}
+	number := q.begun.Add(1)
+	committed := c.leaderCommitted(ctx, p)
+	if ctx.Err() == nil { // others may have more time
+		q.answered, q.committed = number, committed
+	}
+	return committed
+}
+
+// leaderCommitted returns the leader's commit index, or 0. It waits for a new leader to commit its first entry.
+func (c *Cluster) leaderCommitted(ctx context.Context, p *part) uint64 {
+	for {
+		leader := p.leader()
+		reign, cancel := c.reign(ctx, p, leader, 0)
+		committed, answered := c.askCommitted(reign, p, leader)
+		cancel()
+		if committed > 0 || !answered && p.leader() == leader || !c.pause(ctx, outcomeLook) {
+			return committed
+		}
+	}
 }
 
 // pause reports whether d has passed before ctx or the cluster has ended.

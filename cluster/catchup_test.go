@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 )
@@ -30,9 +31,15 @@ func TestCatchUpWithLeader(t *testing.T) {
 				if m.State().Index < index {
 					lagged++
 				}
-				if ok, took := catchUp(t, m); !ok || m.State().Index < index || took > 10*time.Millisecond {
-					t.Errorf("%s: %t after %v, at %d of %d", m.name, ok, took, m.State().Index, index)
+				var callers sync.WaitGroup
+				for range 5 {
+					callers.Go(func() {
+						if ok, took := catchUp(t, m); !ok || m.State().Index < index || took > 10*time.Millisecond {
+							t.Errorf("%s: %t after %v, at %d of %d", m.name, ok, took, m.State().Index, index)
+						}
+					})
 				}
+				callers.Wait()
 			}
 		}
 		if lagged == 0 {

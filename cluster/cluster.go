@@ -72,9 +72,10 @@ type Cluster struct {
 	part  atomic.Pointer[part]    // nil until Start
 	moved signal                  // the leader may have changed
 
-	outcomes outcomes
-	sender   sender
-	away     absences // from this node, while it leads
+	outcomes    outcomes
+	commitQuery commitQuery
+	sender      sender
+	away        absences // from this node, while it leads
 
 	store  logStore
 	snaps  snapshotStore
@@ -129,6 +130,7 @@ func Open(cfg Config) (*Cluster, error) {
 		cfg.Write = func(_ string, write func() error) error { return write() }
 	}
 	c := &Cluster{cfg: cfg, log: cfg.Log, closed: make(chan struct{})}
+	c.commitQuery.turn = make(chan struct{}, 1)
 	c.now.Store(&version{new(State), make(chan struct{})})
 	if err := c.open(); err != nil {
 		c.closeFiles()

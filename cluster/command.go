@@ -190,6 +190,9 @@ type guarded interface {
 // authorize tells whether the actor of a command may do it, and knows what it replaces, before policies are asked.
 func (s *State) authorize(cmd Command, m Meta) error {
 	p := permission(cmd)
+	if _, ok := cmd.(*EndSessions); ok && m.Actor.Token != "" { // it changes no credential, and a token has no sessions of its own
+		p = MayManageAccounts
+	}
 	if err := s.CheckAPIToken(m.Actor, m.Time); err != nil && p != MayEndAct {
 		return err
 	}

@@ -65,8 +65,8 @@ func wantPermissions(t *testing.T, base *State, commands map[string]Command) {
 }
 
 // inPerson are the commands of wantPermissions that no API token may send.
-var inPerson = strings.Fields(`approval.approve approval.reject api-token.create account.put account.password account.reset account.end-sessions
-	factor.totp factor.passkey factor.certificate factor.remove custodian.put signing.add backup.code backup.cards backup.card backup.card-gone
+var inPerson = strings.Fields(`approval.approve approval.reject api-token.create account.put account.password account.reset
+	factor.totp factor.passkey factor.certificate factor.remove custodian.put signing.add signing.resume backup.code backup.cards backup.card backup.card-gone
 	invite.add owner.replace cluster.force`)
 
 // wantTokenPermissions tries every command with tokens of an account that has all roles. Each token may do what an account with only
@@ -88,6 +88,9 @@ func wantTokenPermissions(t *testing.T, base *State, commands map[string]Command
 			want := may(t, base, step{"node1", as(name), cmd})
 			if slices.Contains(inPerson, kind) || permission(cmd) == MayApprove {
 				want = "-"
+			}
+			if kind == "account.end-sessions" && !slices.ContainsFunc(r.roles, func(g RoleGrant) bool { return g.Role == SecurityOfficer }) {
+				want = "-" // also for the token's own account
 			}
 			if got := may(t, base, step{"node1", viaToken("owner", name), cmd}); got != want {
 				t.Errorf("%s with a token for %v: %s, want %s", kind, r.roles, got, want)

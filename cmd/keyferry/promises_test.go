@@ -23,8 +23,8 @@ var promises = map[string]string{
 	"find codes of manual slots":                         "node/TestSlots cmd/keyferry/TestDemo",
 	"find private keys":                                  "cmd/keyferry/TestDemo",
 
-	"approve, or create a credential":            "cluster/TestAuthorization cluster/TestAPITokenRefusals internal/apiserver/TestServer",
-	"use it after it has expired or was revoked": "cluster/TestAPITokenEnds internal/apiserver/TestServer cmd/keyferry/TestRemote",
+	"approve, or create a login, token, signing client or invitation":        "cluster/TestAuthorization cluster/TestAPITokenRefusals internal/apiserver/TestServer",
+	"use it after it has expired, or after a revocation that the node knows": "cluster/TestAPITokenEnds internal/apiserver/TestServer cmd/keyferry/TestRemote",
 
 	"get more keys onto a token that waits or was removed":      "cluster/TestGuardedSlot cluster/TestLeaveSlot cluster/TestStolenTokenWaits",
 	"find the codes of manual slots in it":                      "node/TestBackupHasNoManualCode",

@@ -29,7 +29,7 @@ type AddSigningClientResponse struct {
 // It needs the same approvals as adding a client.
 var ResumeSigningClient = declare[None](Spec{
 	Name: "ResumeSigningClient", Summary: "Resume a signing client",
-	Method: post, Path: "/signing-clients/:name/resume", May: cluster.MayManageKeys, Reach: Network, Lenient: true,
+	Method: post, Path: "/signing-clients/:name/resume", May: cluster.MayManageKeys, Lenient: true,
 }, exampleSigningClient)
 
 // RevokeSigningClient revokes a signing client on all nodes.

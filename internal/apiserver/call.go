@@ -25,7 +25,6 @@ type call struct {
 	notMember error        // why m is nil: the node is new or sealed
 
 	stale    bool // the node could not catch up with a leader
-	behind   bool // it lacks a change that the caller knows of
 	fromPage bool // the body is a form of the console, not the operation's
 }
 

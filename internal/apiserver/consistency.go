@@ -18,20 +18,27 @@ import (
 const catchUpTimeout = time.Second
 
 // catchUp lets a caller read its own writes, whichever node has made them. A node without a leader
-// answers from what it has and says so, unless the caller demands a log index that it lacks.
-func (c *call) catchUp() error {
-	var demanded uint64
-	if text := c.http.Request().Header.Get(api.IndexHeader); text != "" {
-		var err error
-		if demanded, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return httperr.Invalid("the header %s must be a number from an earlier response", api.IndexHeader)
-		}
-	}
+// answers from what it has, and says so.
+func (c *call) catchUp() {
 	ctx, cancel := context.WithTimeout(c.ctx, catchUpTimeout)
 	defer cancel()
 	c.stale = !c.m.CatchUp(ctx)
+}
+
+// awaitIndex fails if the node does not reach the log index that the caller demands.
+func (c *call) awaitIndex() error {
+	text := c.http.Request().Header.Get(api.IndexHeader)
+	if text == "" {
+		return nil
+	}
+	demanded, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return httperr.Invalid("the header %s must be a number from an earlier response", api.IndexHeader)
+	}
 	reached := func(s *cluster.State) bool { return s.Index >= demanded }
-	c.behind = !reached(acts.AwaitState(ctx, c.m.Cluster, catchUpTimeout, reached))
+	if !reached(acts.AwaitState(c.ctx, c.m.Cluster, catchUpTimeout, reached)) {
+		return errBehind
+	}
 	return nil
 }
 

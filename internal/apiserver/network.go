@@ -56,17 +56,14 @@ func (s *Server) authenticate(c *call) error {
 		return unauthenticated(c, errNoToken)
 	}
 	_, err := authn.Authenticate(c.m.State(), secret, time.Now())
-	if err == nil || errors.Is(err, authn.ErrTokenUnknown) && !s.failures.Exceeded(address) {
-		if err := c.catchUp(); err != nil {
-			return err
-		}
-		c.actor, err = authn.Authenticate(c.m.State(), secret, time.Now())
-	}
-	if err == nil {
-		return nil
-	}
-	if !s.failures.Allow(address) {
+	if err != nil && !s.failures.Allow(address) {
 		return httperr.TooManyAttempts(authn.TryInterval)
+	}
+	if err == nil || errors.Is(err, authn.ErrTokenUnknown) {
+		c.catchUp()
+		if c.actor, err = authn.Authenticate(c.m.State(), secret, time.Now()); err == nil {
+			return nil
+		}
 	}
 	s.cfg.Log.Warn("API token refused", "from", address, "reason", err)
 	if c.stale && errors.Is(err, authn.ErrTokenUnknown) {

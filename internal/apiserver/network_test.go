@@ -50,6 +50,13 @@ func (f *fixture) testAuthentication(t *testing.T) {
 		t.Error("the audit log does not name the token")
 	}
 
+	if !f.log.contains(id) {
+		t.Error("the log of requests does not name the token")
+	}
+	if w := right.send(t, http.MethodPost, "/people/admin/sessions/end", nil); w.Code != http.StatusNoContent || f.State().Accounts["admin"].SessionEpoch == 0 {
+		t.Errorf("ending all sessions of another account: %d %s", w.Code, w.Body)
+	}
+
 	// A token that is pasted where a name belongs is repeated neither in the response nor in the log.
 	if w := right.send(t, http.MethodGet, "/slots/"+token+"/sync", nil); w.Code != http.StatusNotFound || strings.Contains(w.Body.String(), token) || f.log.contains(token) {
 		t.Errorf("a token in the path: %d %s", w.Code, w.Body)

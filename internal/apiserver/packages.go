@@ -106,11 +106,13 @@ func uploadPackage(c *call, q api.PackageFile) (coverage.Staged, error) {
 var inspections = make(chan struct{}, 4)
 
 func inspectPackage(c *call, q api.PackageFile) (i keysync.Inspection, err error) {
-	select {
-	case inspections <- struct{}{}:
-		defer func() { <-inspections }()
-	case <-c.ctx.Done():
-		return i, c.ctx.Err()
+	if c.actor.Kind != cluster.ByConsole { // which must not wait behind stalled uploads
+		select {
+		case inspections <- struct{}{}:
+			defer func() { <-inspections }()
+		default:
+			return i, httperr.New(http.StatusServiceUnavailable, api.Unavailable, "this node is inspecting too many packages: try again in a moment")
+		}
 	}
 	f, err := os.CreateTemp("", "keyferry-inspect-*")
 	if err != nil {

@@ -87,11 +87,12 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 			switch {
 			case err != nil:
 				return err
-			case c.behind:
-				return errBehind
 			case r.op.Consumes != "" && ec.Request().ContentLength > r.op.MaxBody:
 				return &http.MaxBytesError{Limit: r.op.MaxBody}
 			case c.m != nil && c.actor.Kind != "":
+				if err := c.awaitIndex(); err != nil {
+					return err
+				}
 				c.announceIndex()
 			}
 			return r.serve(c)

@@ -37,9 +37,25 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 	all := c.m.State().Slots
 	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []cluster.Slot{}, Removed: c.m.Slots.Removed("")}
 	for _, label := range slices.Sorted(maps.Keys(all)) {
-		r.Slots = append(r.Slots, all[label])
+		slot := all[label]
+		if c.actor.Kind != cluster.ByConsole { // the socket has them as released
+			slot.Custody = withoutShares(slot.Custody)
+		}
+		r.Slots = append(r.Slots, slot)
 	}
 	return r, nil
+}
+
+// withoutShares returns a copy that names the custodians, but lacks their sealed shares.
+func withoutShares(splits []cluster.Split) []cluster.Split {
+	splits = slices.Clone(splits)
+	for i, split := range splits {
+		splits[i].Shares = make([]cluster.Share, len(split.Shares))
+		for j, share := range split.Shares {
+			splits[i].Shares[j] = cluster.Share{Account: share.Account, Index: share.Index, Key: share.Key}
+		}
+	}
+	return splits
 }
 
 func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {

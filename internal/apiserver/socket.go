@@ -26,9 +26,7 @@ func admitLocal(c *call, op *api.Operation) (err error) {
 	if c.m == nil {
 		return c.notMember
 	}
-	if err := c.catchUp(); err != nil {
-		return err
-	}
+	c.catchUp()
 	return c.authorizeOperation(op)
 }
 

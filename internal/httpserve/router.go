@@ -45,7 +45,7 @@ const (
 // LogActor names the caller in the log line of a request.
 func LogActor(c echo.Context, a cluster.Actor) {
 	if a.Kind != "" {
-		c.Set(actorKey, a.String())
+		c.Set(actorKey, a.String()+a.Via())
 	}
 }
 
