@@ -233,7 +233,7 @@ func (c *CreateAPIToken) apply(s *State, m Meta) error {
 	return nil
 }
 
-// RevokeAPIToken ends a token. Its owner may do that, the token itself, and whoever manages accounts.
+// RevokeAPIToken ends a token, also one that waits for approval. Its owner may do that, the token itself, and whoever manages accounts.
 type RevokeAPIToken struct {
 	Account string `json:"account"`
 	ID      string `json:"id"`
@@ -253,10 +253,36 @@ func (c *RevokeAPIToken) apply(s *State, m Meta) error {
 			return err
 		}
 	}
+	for _, p := range s.PendingAPITokens(c.Account, m.Time) {
+		if p.ID == c.ID {
+			s.endApproval(s.Approvals[p.Approval], m, ApprovalWithdrawn, "the API token was revoked")
+			return nil
+		}
+	}
 	if len(s.removeAPITokens(c.Account, m, func(t APIToken) bool { return t.ID == c.ID })) == 0 {
 		return refuse("no-api-token", c.Account, c.ID)
 	}
 	return nil
+}
+
+// A PendingAPIToken has a secret already, which works once a request is approved.
+type PendingAPIToken struct {
+	APIToken
+	Approval string
+}
+
+// PendingAPITokens returns the tokens of an account that wait for approval.
+func (s *State) PendingAPITokens(account string, now time.Time) (list []PendingAPIToken) {
+	for _, id := range sorted(s.Approvals) {
+		a := s.Approvals[id]
+		if a.Kind != apiTokenCreate || a.StateAt(now) != ApprovalWaiting {
+			continue
+		}
+		if c, ok := a.Asks().(*CreateAPIToken); ok && c.Account == account {
+			list = append(list, PendingAPIToken{APIToken{ID: c.ID, Roles: c.Roles, Created: a.Created, Expires: c.Expires}, id})
+		}
+	}
+	return list
 }
 
 // removeAPITokens removes some tokens of an account, withdraws their requests for approval, and returns them.

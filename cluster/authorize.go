@@ -242,7 +242,7 @@ func (s *State) authorizeAccount(name string, p Permission, g grant, slot string
 		}
 		elsewhere = true
 	}
-	if elsewhere && slot != "" {
+	if elsewhere && slot != "" && slot != AnySlot {
 		return refuse("other-slots", name, p, slot)
 	}
 	if elsewhere {

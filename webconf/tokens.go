@@ -134,7 +134,7 @@ func revokeTheirToken(c *call) error {
 // revokeToken revokes a token of an account, and goes back to the page that lists it.
 func revokeToken(c *call, account, back string) error {
 	id := c.readForm("revoke").text("id")
-	if _, ok := c.m.State().Accounts[account].APIToken(id); !ok {
+	if !slices.ContainsFunc(c.tokensOf(account), func(t tokenRow) bool { return t.ID == id }) {
 		return httperr.NotFound("the account has no such API token: it may have been revoked already")
 	}
 	token, err := authn.RevokeToken(c.Request().Context(), c.m.Cluster, c.actor, c.m.Name(), id, time.Now())

@@ -29,6 +29,7 @@ func tokenRows(now time.Time, text string) []tokenRow {
 		newTokenRow(authn.Token{ID: text + ".0123abcd", Name: text, Created: now, Expires: now.Add(time.Hour),
 			Current: []cluster.RoleGrant{{Role: cluster.Auditor}, {Role: cluster.CryptoOfficer, Slots: []string{text, "b"}}}}),
 		newTokenRow(authn.Token{ID: "old.0123abcd", Name: "old", Created: now.Add(-48 * time.Hour), Expires: now.Add(-time.Hour), Expired: true}),
+		newTokenRow(authn.Token{ID: "new.0123abcd", Name: "new", Created: now, Expires: now.Add(time.Hour), Pending: true}),
 	}
 }
 

@@ -36,7 +36,7 @@ var house = map[string][]string{
 	"internal/apiserver":       {"backup", "cluster", "hsm", "identity", "internal/auditlog", "internal/backedup", "internal/certs", "internal/checklist", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/api", "internal/authn", "internal/httperr", "internal/httpserve", "webconf/words"},
 	"internal/openapi":         {"cluster", "internal/api", "internal/reconcile"},
 	"internal/httperr":         {"cluster", "hsm", "internal/api", "node", "node/acts", "node/backups", "node/nodekey", "node/people", "node/signing", "syncpkg"},
-	"internal/httpserve":       {"cluster", "internal/api", "internal/httperr", "node", "node/acts", "node/restore", "syncpkg", "webconf/words"},
+	"internal/httpserve":       {"cluster", "internal/api", "internal/authn", "internal/httperr", "node", "node/acts", "node/restore", "syncpkg", "webconf/words"},
 	"internal/auditlog":        {"cluster", "internal/api", "internal/httperr", "internal/httpserve", "node", "node/audit", "webconf/words"},
 	"node/apps":                {"cluster", "hsm", "identity", "internal/child", "internal/outward", "node/acts", "node/codefiles", "node/store", "syncpkg"},
 	"node/approvals":           {"cluster", "internal/backedup", "internal/whocan", "node/acts", "node/coverage", "node/people"},

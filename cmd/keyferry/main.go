@@ -7,13 +7,20 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"github.com/keyferry/keyferry/internal/authn"
 )
 
 func main() {
 	if err := newApp(os.Stdin, os.Stdout, os.Stderr).run(context.Background(), os.Args[1:]); err != nil {
-		fmt.Fprintln(os.Stderr, "keyferry:", err)
-		os.Exit(exitStatus(err))
+		exit(err)
 	}
+}
+
+// exit ends the program with an error, which may repeat an argument that is a token.
+func exit(err error) {
+	fmt.Fprintln(os.Stderr, "keyferry:", authn.Redact(err.Error()))
+	os.Exit(exitStatus(err))
 }
 
 // An exitError is an error with an exit status of its own.

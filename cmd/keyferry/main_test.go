@@ -52,8 +52,7 @@ func TestMain(m *testing.M) {
 		err = newApp(os.Stdin, os.Stdout, os.Stderr).run(context.Background(), os.Args[1:])
 	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "keyferry:", err)
-		os.Exit(exitStatus(err))
+		exit(err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
@@ -53,18 +54,20 @@ func (a *app) chooseNode(c *cobra.Command, _ []string) error {
 		return nil
 	}
 	var err error
-	if a.node, err = r.client(); err != nil && !flags.Changed("url") {
+	if a.node, err = r.client(a.err); err != nil && !flags.Changed("url") {
 		a.node, err = api.FailingClient(err), nil // the command may need no node
 	}
 	return err
 }
 
-func (r *remoteFlags) client() (*api.Client, error) {
+func (r *remoteFlags) client(warnings io.Writer) (*api.Client, error) {
 	token, err := r.token()
 	if err != nil {
 		return nil, err
 	}
-	remote := api.Remote{URL: r.url, Token: token}
+	remote := api.Remote{URL: r.url, Token: token, OnStale: sync.OnceFunc(func() {
+		fmt.Fprintln(warnings, "Warning: this node cannot reach the cluster's leader, so it may not know recent changes.")
+	})}
 	if file := cmp.Or(r.caFile, os.Getenv("KEYFERRY_CA_FILE")); file != "" {
 		if remote.RootCAs, err = identity.Authorities(file); err != nil {
 			return nil, fmt.Errorf("the CA file: %w", err)

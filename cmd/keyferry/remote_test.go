@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -91,6 +93,7 @@ func TestRemote(t *testing.T) {
 	t.Run("generated client", w.testGeneratedClient)
 	t.Run("files", w.testFiles)
 	t.Run("same output", w.testSameOutput)
+	t.Run("reasons", w.testReasons)
 	t.Run("own writes", w.testOwnWrites)
 	t.Run("only on the node", w.testOnlyOnNode)
 	t.Run("without a majority", w.testWithoutMajority)
@@ -142,6 +145,29 @@ func (w workstation) testSameOutput(t *testing.T) {
 	for _, command := range []string{"slots", "coverage", "coverage -o json", "keys show payments root-ca", "people", "policies", "sync list", "ident list", "apps", "backup", "custody", "jobs"} {
 		args := strings.Fields(command)
 		w.settle(t, command+" prints the same remotely", func() bool { return w.remote(t, 1, args...) == w.must(t, 1, "", args...) })
+	}
+}
+
+func (w workstation) testReasons(t *testing.T) {
+	wantReason := func(reason acts.Reason, in string, args ...string) {
+		t.Helper()
+		_, err := w.keyferry(2, in, args...)
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != api.Refused || e.Reason != reason {
+			t.Errorf("%v: %#v, want %s", args, err, reason)
+		}
+	}
+	w.must(t, 2, "", "keys", "create", demoAuto, "--label", "twice")
+	wantReason(acts.KeyExists, "", "keys", "create", demoAuto, "--label", "twice")
+	w.must(t, 2, "", "slots", "deactivate", demoCA)
+	wantReason(acts.SlotClosed, "", "keys", "create", demoCA, "--label", "closed")
+	wantReason(acts.WrongCode, "not the code\n", "slots", "activate", demoCA)
+
+	const secret = "kfa_SESAMESESAMESESAMESESAME22"
+	if _, err := w.process(0, "", secret); err == nil || strings.Contains(err.Error(), secret) {
+		t.Errorf("a token as a command: %v", err)
+	}
+	if _, err := api.NewRemoteClient(api.Remote{URL: secret}); err == nil || strings.Contains(err.Error(), secret) {
+		t.Errorf("a token as a URL: %v", err)
 	}
 }
 
@@ -210,9 +236,12 @@ func TestFindToken(t *testing.T) {
 	}
 }
 
-// TestRemoteMistakes uses a stand-in for an older node, which leads to its login page.
+// TestRemoteMistakes uses a stand-in for an older node, which leads to its login page. For "people", it is another server that answers 200.
 func TestRemoteMistakes(t *testing.T) {
-	older := httptest.NewUnstartedServer(http.RedirectHandler("/login", http.StatusSeeOther))
+	mux := http.NewServeMux()
+	mux.Handle("/", http.RedirectHandler("/login", http.StatusSeeOther))
+	mux.HandleFunc("/api/v1/people", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "[]") })
+	older := httptest.NewUnstartedServer(mux)
 	older.Config.ErrorLog = log.New(io.Discard, "", 0)
 	older.StartTLS()
 	defer older.Close()
@@ -222,32 +251,33 @@ func TestRemoteMistakes(t *testing.T) {
 	if err := os.WriteFile(ca, older.Certificate().Raw, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	const secret = "kfa_SESAME"
-	for _, c := range []struct{ env, flags, want string }{
-		{"", "--url " + older.URL, "needs an API token"},
-		{"", "--token-file x", "need --url"},
-		{"", "--url " + older.URL + " --socket x", "not both"},
-		{"", "--url " + older.URL + " --token-file " + secret, "not the token itself"},
-		{"", "--url " + older.URL + " --token-file " + ca, "contains no API token"},
-		{"KEYFERRY_URL=" + older.URL, "", "needs an API token"},
-		{"KEYFERRY_URL=" + older.URL, "--socket /nonexistent/socket", "no daemon answers"},
-		{"KEYFERRY_URL=" + older.URL + " KEYFERRY_SOCKET=x", "", "both KEYFERRY_URL and KEYFERRY_SOCKET"},
-		{"KEYFERRY_TOKEN=" + secret, "--url " + older.URL, "give --ca-file"},
-		{"KEYFERRY_TOKEN=" + secret, "--url " + older.URL + " --ca-file go.mod", "the CA file"},
-		{"KEYFERRY_TOKEN=" + secret, "--url " + plain.URL, "must start with https://"},
-		{"KEYFERRY_TOKEN=" + secret, "--url " + plain.Listener.Addr().String(), "does not speak HTTPS"},
-		{"KEYFERRY_TOKEN=" + secret, "--url " + older.URL + "/coverage", "must not name a page"},
-		{"KEYFERRY_TOKEN=" + secret, "--url https://ci:" + secret + "@" + older.Listener.Addr().String(), "must not contain a user"},
-		{"KEYFERRY_TOKEN=" + secret + " KEYFERRY_CA_FILE=" + ca, "--url " + older.URL + "/api/v1/", "upgrade the node"},
+	const secret = "kfa_SESAMESESAMESESAMESESAME22"
+	for _, c := range []struct{ env, command, want string }{
+		{"", "status --url " + older.URL, "needs an API token"},
+		{"", "status --token-file x", "need --url"},
+		{"", "status --url " + older.URL + " --socket x", "not both"},
+		{"", "status --url " + older.URL + " --token-file " + secret, "not the token itself"},
+		{"", "status --url " + older.URL + " --token-file " + ca, "contains no API token"},
+		{"KEYFERRY_URL=" + older.URL, "status", "needs an API token"},
+		{"KEYFERRY_URL=" + older.URL, "status --socket /nonexistent/socket", "no daemon answers"},
+		{"KEYFERRY_URL=" + older.URL + " KEYFERRY_SOCKET=x", "status", "both KEYFERRY_URL and KEYFERRY_SOCKET"},
+		{"KEYFERRY_TOKEN=" + secret, "status --url " + older.URL, "give --ca-file"},
+		{"KEYFERRY_TOKEN=" + secret, "status --url " + older.URL + " --ca-file go.mod", "the CA file"},
+		{"KEYFERRY_TOKEN=" + secret, "status --url " + plain.URL, "must start with https://"},
+		{"KEYFERRY_TOKEN=" + secret, "status --url " + plain.Listener.Addr().String(), "does not speak HTTPS"},
+		{"KEYFERRY_TOKEN=" + secret, "status --url " + older.URL + "/coverage", "must not name a page"},
+		{"KEYFERRY_TOKEN=" + secret, "status --url https://ci:password@" + older.Listener.Addr().String(), "must not contain a user"},
+		{"KEYFERRY_TOKEN=" + secret + " KEYFERRY_CA_FILE=" + ca, "status --url " + older.URL + "/api/v1/", "upgrade the node"},
+		{"KEYFERRY_TOKEN=" + secret + " KEYFERRY_CA_FILE=" + ca, "people --url " + older.URL, "is not the API of Keyferry (200 OK)"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			for setting := range strings.FieldsSeq(c.env) {
 				name, value, _ := strings.Cut(setting, "=")
 				t.Setenv(name, value)
 			}
-			err := newApp(nil, io.Discard, io.Discard).run(t.Context(), strings.Fields("status "+c.flags))
+			err := newApp(nil, io.Discard, io.Discard).run(t.Context(), strings.Fields(c.command))
 			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), secret) {
-				t.Errorf("%s keyferry status %s: %v", c.env, c.flags, err)
+				t.Errorf("%s keyferry %s: %v", c.env, c.command, err)
 			}
 		})
 	}

@@ -38,8 +38,11 @@ roles of that account. For the tokens of an HSM, see "keyferry slots".`,
 
 func tokenExpiry(t authn.Token) string {
 	text := t.Expires.UTC().Format("2006-01-02 15:04 UTC")
-	if t.Expired {
+	switch {
+	case t.Expired:
 		return text + " (expired)"
+	case t.Pending:
+		return text + " (waits for approval)"
 	}
 	return text
 }
@@ -97,7 +100,7 @@ func (a *app) createToken(ctx context.Context, q api.CreateTokenRequest, path st
 			return err
 		})
 	}
-	if path == "" {
+	if path == "" || path == "-" {
 		err = create()
 		return made, err
 	}
@@ -128,7 +131,7 @@ func (a *app) showNewToken(made api.CreateTokenResponse) error {
 		return err
 	}
 	if made.Waits != "" { // not done yet, so no success
-		return errors.New(made.Waits)
+		return fmt.Errorf("keep the secret of the API token %s, which does not work yet: %s", made.ID, made.Waits)
 	}
 	_, err = fmt.Fprintf(a.err, "Created the API token %s with the roles %s, valid until %s.\n",
 		made.ID, printable(rolesText(made.Current)), tokenExpiry(made.Token))
@@ -170,8 +173,11 @@ func (a *app) tokenRevoke() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(a.err, "Revoked the API token %s of %s.\n", t.ID, t.Account)
-			return err
+			fmt.Fprintf(a.err, "Revoked the API token %s of %s.\n", t.ID, t.Account)
+			if len(t.Offline) > 0 {
+				fmt.Fprintf(a.err, "Warning: it still works on nodes that are cut off, until they are back. These do not answer: %s.\n", strings.Join(t.Offline, ", "))
+			}
+			return nil
 		},
 	}
 }

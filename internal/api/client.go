@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"os"
 	"reflect"
-	"strings"
 	"syscall"
 	"time"
 
@@ -25,6 +24,7 @@ type Client struct {
 	base    string // URL, up to and including Prefix
 	token   string // empty on the socket
 	http    *http.Client
+	onStale func()            // may be nil
 	explain func(error) error // says what to do when the node cannot be reached
 	err     error             // of every call
 }
@@ -127,13 +127,20 @@ func (c *Client) send(ctx context.Context, method, target, mediaType string, bod
 	if err != nil {
 		return nil, c.explain(err)
 	}
-	if resp.StatusCode < 300 && !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") {
+	// Over the network, any server can answer 200. Only a node that has accepted the token sends its index.
+	if resp.StatusCode < 300 && (c.token == "" || resp.Header.Get(IndexHeader) != "") {
+		if c.onStale != nil && resp.Header.Get(StaleHeader) != "" {
+			c.onStale()
+		}
 		return resp, nil
 	}
 	defer resp.Body.Close()
 	var refusal ErrorResponse
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&refusal); err != nil || refusal.Error.Code == "" {
 		return nil, c.unexpected(resp.StatusCode)
+	}
+	if refusal.Error.Message == "there is no page at this address" { // from a released daemon
+		refusal.Error.Message = NoOperation
 	}
 	return nil, &refusal.Error
 }

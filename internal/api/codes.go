@@ -148,3 +148,18 @@ var ListForecasts = declare[[]coverage.Forecast](Spec{
 type ListForecastsRequest struct {
 	Node string `query:"node" json:"-"` // Only this node. The default is all.
 }
+
+// A CodeCarrier is a request with authentication codes of tokens.
+type CodeCarrier interface{ AuthenticationCodes() [][]byte }
+
+func (q CodeRequest) AuthenticationCodes() [][]byte         { return [][]byte{q.Code} }
+func (q ChangeCodeRequest) AuthenticationCodes() [][]byte   { return [][]byte{q.Old, q.New} }
+func (q SetModeRequest) AuthenticationCodes() [][]byte      { return [][]byte{q.Old, q.New} }
+func (q LeaveCustodyRequest) AuthenticationCodes() [][]byte { return [][]byte{q.New} }
+
+func (q ActivateSlotsRequest) AuthenticationCodes() (codes [][]byte) {
+	for _, c := range q.Codes {
+		codes = append(codes, c.Code)
+	}
+	return codes
+}

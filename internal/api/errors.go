@@ -1,6 +1,10 @@
 package api
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/keyferry/keyferry/node/acts"
+)
 
 // A Code says what kind of error a request has met. Codes are stable; messages are not.
 type Code string
@@ -9,7 +13,7 @@ type Code string
 const (
 	Invalid         Code = "invalid"         // The request is malformed, too large or has a wrong value.
 	Unauthenticated Code = "unauthenticated" // The API token is missing, wrong, expired or revoked.
-	Denied          Code = "denied"          // The caller may not do this, or a password or code is wrong.
+	Denied          Code = "denied"          // The caller may not do this, or a password is wrong.
 	NotOnNetwork    Code = "socket_only"     // The operation is available only on the node's Unix socket.
 	NotFound        Code = "not_found"       // The object or the operation does not exist.
 	Conflict        Code = "conflict"        // The request conflicts with something that exists.
@@ -53,10 +57,11 @@ const (
 
 // An Error is the reason why a request has failed.
 type Error struct {
-	Code     Code     `json:"code"`               // The kind of error, such as not_found. It does not change between versions.
-	Message  string   `json:"message"`            // For people. It can change between versions.
-	Approval string   `json:"approval,omitempty"` // The ID of the request for approval.
-	Confirm  []string `json:"confirm,omitempty"`  // Fields of the request that must be true to proceed.
+	Code     Code        `json:"code"`               // The kind of error, such as not_found. It does not change between versions.
+	Message  string      `json:"message"`            // For people. It can change between versions.
+	Reason   acts.Reason `json:"reason,omitempty"`   // Details of the code refused, where a program can react to them.
+	Approval string      `json:"approval,omitempty"` // The ID of the request for approval.
+	Confirm  []string    `json:"confirm,omitempty"`  // Fields of the request that must be true to proceed.
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -73,3 +78,6 @@ func CodeOf(err error) Code {
 	}
 	return ""
 }
+
+// NoOperation is the message of NotFound for a path that the node does not serve.
+const NoOperation = "this node has no such operation: check the path, or upgrade the node and restart its daemon"

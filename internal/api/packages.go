@@ -78,7 +78,8 @@ var HeadPackage = declare[File](Spec{
 	Method: head, Path: "/sync/packages/:digest/file", May: cluster.MaySynchronize, Reach: Network, Produces: "application/octet-stream",
 }, examplePackage)
 
-// UploadPackage checks a package and stores it on this node, for ImportPackage. It imports nothing.
+// UploadPackage checks a package and stores it on this node, for ImportPackage. It imports
+// nothing, so the role for any slot is enough.
 var UploadPackage = declare[coverage.Staged](Spec{
 	Name: "UploadPackage", Summary: "Upload a package",
 	Method: post, Path: "/sync/uploads", May: cluster.MaySynchronize, Reach: Network, MaxBody: MaxPackage,

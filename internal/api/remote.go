@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/authn"
 )
 
 // A Remote is a node that is reached over HTTPS.
@@ -17,6 +19,7 @@ type Remote struct {
 	URL     string         // of its console
 	Token   string         // an API token
 	RootCAs *x509.CertPool // nil for those of the system
+	OnStale func()         // if not nil, is called for each response of a node that cannot reach the leader
 }
 
 // connectTimeout limits the connection and the TLS handshake. Operations have no limit here, because some take minutes.
@@ -39,7 +42,7 @@ func NewRemoteClient(r Remote) (*Client, error) {
 	}
 	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &Client{
-		base: origin + Prefix, token: r.Token, http: &http.Client{Transport: transport, CheckRedirect: noRedirects},
+		base: origin + Prefix, token: r.Token, onStale: r.OnStale, http: &http.Client{Transport: transport, CheckRedirect: noRedirects},
 		explain: func(err error) error { return explainRemote(origin, err) },
 	}, nil
 }
@@ -52,6 +55,8 @@ func parseOrigin(text string) (string, error) {
 	}
 	u, err := url.Parse(text)
 	switch {
+	case authn.Redact(text) != text: // it must not be sent to DNS
+		return "", errors.New("the node's URL contains a token: check which setting has which value")
 	case err != nil || u.Hostname() == "":
 		return "", errors.New("the node's URL is not valid: write it as https://node1.example.com")
 	case u.Scheme != "https":

@@ -59,7 +59,7 @@ type CreateTokenResponse struct {
 
 // RevokeToken revokes an API token on all nodes, and returns it. A token can revoke those that
 // ListTokens returns for it, including itself.
-var RevokeToken = declare[authn.Token](Spec{
+var RevokeToken = declare[RevokeTokenResponse](Spec{
 	Name: "RevokeToken", Summary: "Revoke an API token",
 	Method: post, Path: "/tokens/revoke", May: cluster.MayRevokeTokens, Reach: Network,
 }, RevokeTokenRequest{ID: "ansible.p73fda7q"})
@@ -68,6 +68,13 @@ var RevokeToken = declare[authn.Token](Spec{
 // is sent by mistake would be logged.
 type RevokeTokenRequest struct {
 	ID string `json:"id"` // The ID of the token.
+}
+
+// RevokeTokenResponse is the response of RevokeToken.
+type RevokeTokenResponse struct {
+	authn.Token
+	// Nodes that do not answer. If they are running, they accept the token until they reach the cluster again.
+	Offline []string `json:"offline_nodes,omitempty"`
 }
 
 // ChangePassword logs in to an account and replaces its password, also a temporary one. The

@@ -2,15 +2,17 @@ package apiserver
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"io"
 	"mime"
 	"net/http"
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httperr"
@@ -45,30 +47,48 @@ func checkMediaType(c *call, want string) error {
 	return nil
 }
 
-var errMalformed = httperr.Invalid("the JSON body is malformed, or has an unknown field")
-
 // decodeJSON accepts an empty body, or one value without unknown fields. Its errors quote nothing
 // from the body, which may contain codes.
 func decodeJSON(c *call, body []byte, v any) error {
+	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	if len(bytes.TrimSpace(body)) == 0 {
+		return nil
+	}
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(body, new(json.RawMessage))); ok {
+		return httperr.Invalid("the body is malformed at byte %d: send one JSON object, in UTF-8", syntax.Offset)
+	}
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.DisallowUnknownFields()
-	err := d.Decode(v)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return wrongType(wrong)
-	}
-	switch {
-	case errors.Is(err, io.EOF):
-		return nil
-	case err != nil:
-		return errMalformed
+	if err := d.Decode(v); err != nil {
+		return wrongField(err)
 	}
 	if err := checkMediaType(c, api.JSON); err != nil {
 		return err
 	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errMalformed
+	if r, ok := v.(api.CodeCarrier); ok && c.actor.Token != "" && slices.ContainsFunc(r.AuthenticationCodes(), isBinary) {
+		return httperr.Invalid("a code was not tried, because it is not text: encode it in base64, without a line break at its end")
 	}
 	return nil
+}
+
+// isBinary reports whether a decoded code is unlike anything that people type. Many codes are valid
+// base64 when they are sent as plain text, and each wrong attempt brings an HSM closer to locking.
+// The socket accepts any bytes, as released.
+func isBinary(code []byte) bool {
+	return !utf8.Valid(code) || bytes.ContainsFunc(code, unicode.IsControl)
+}
+
+func wrongField(err error) error {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return wrongType(wrong)
+	}
+	if _, ok := errors.AsType[base64.CorruptInputError](err); ok {
+		return httperr.Invalid("a field of the JSON body is not in base64: codes and other binary values must be")
+	}
+	if _, ok := errors.AsType[*time.ParseError](err); ok {
+		return httperr.Invalid("a time in the JSON body is not like 2026-12-31T12:00:00Z")
+	}
+	return httperr.Invalid("the JSON body has an unknown field, or a malformed value: compare it with the API reference")
 }
 
 func wrongType(e *json.UnmarshalTypeError) error {

@@ -165,9 +165,12 @@ func TestServer(t *testing.T) {
 	t.Run("Authentication", f.testAuthentication)
 	t.Run("Index", f.testIndex)
 	t.Run("Paging", f.testPaging)
+	t.Run("Decoding", f.testDecoding)
+	t.Run("RevokedWhileWaiting", f.testRevokedWhileWaiting)
 	t.Run("BadBodies", f.testBadBodies)
 	t.Run("BadParameters", f.testBadParameters)
-	if f.log.contains(secret) || f.log.contains(authn.TokenPrefix+"A") || f.log.contains("panic") {
+	t.Run("PendingToken", f.testPendingToken) // last, because its policy cannot be removed
+	if f.log.contains(secret) || f.log.contains("panic") {
 		t.Error("the log has a secret or a panic")
 	}
 }

@@ -29,6 +29,30 @@ func checkSafe(t testing.TB, what string, w *httptest.ResponseRecorder) {
 	}
 }
 
+func (f *fixture) testDecoding(t *testing.T) {
+	_, token := f.token(t, "admin", "decoding", time.Hour)
+	c := caller{handler: f.server.NetworkHandler(), token: token}
+	for _, test := range []struct{ path, body, want string }{
+		{"/slots/payments/rotation", "\ufeff{\"days\": 30}\r\n", ""},
+		{"/slots/payments/rotation", "\xff\xfe{\x00}\x00", "in UTF-8"},
+		{"/slots/payments/rotation", `{"days": 30,}`, "at byte 13"},
+		{"/slots/payments/rotation", `{"days": "30"}`, `"days" of the JSON body must be an integer`},
+		{"/slots/payments/rotation", `{"dais": 30}`, "unknown field"},
+		{"/slots/payments/keys", `{"label": 1}`, `"label" of the JSON body must be a string`},
+		{"/slots/payments/activate", `{"code": "hunter2!x"}`, "not in base64"},
+		{"/slots/payments/activate", `{"code": "6ubv5et57qal"}`, "was not tried"},
+		{"/activate", `{"codes": [{"slot": "payments", "code": "aHVudGVyMiF4Cg=="}]}`, "without a line break"},
+		{"/slots", `{"label": "new", "mode": "manual", "code": "6ubv5et57qal6ubv"}`, "encode it in base64"},
+		{"/audit/export", `{"since": "yesterday"}`, "is not like"},
+		{"/nothing", `{}`, "no such operation"},
+	} {
+		w := c.send(t, http.MethodPost, test.path, strings.NewReader(test.body), "Content-Type", api.JSON)
+		if got := errorOf(w).Message; !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
+			t.Errorf("%s with %q: %d %s, want %q", test.path, test.body, w.Code, got, test.want)
+		}
+	}
+}
+
 // A countingReader is an endless body that starts like JSON.
 type countingReader struct{ n int64 }
 

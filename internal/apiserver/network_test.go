@@ -13,6 +13,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
 
@@ -114,5 +116,31 @@ func (f *fixture) testPaging(t *testing.T) {
 	remove(got[2])
 	if w := c.send(t, http.MethodGet, second, nil); errorOf(w).Code != api.Changed {
 		t.Errorf("after the last item of the previous page was removed: %d %s", w.Code, w.Body)
+	}
+}
+
+func (f *fixture) testRevokedWhileWaiting(t *testing.T) {
+	id, token := f.token(t, "admin", "waiting", time.Hour)
+	stub := New(f.server.cfg)
+	stub.routes = []route{handle(api.GetJob, func(c *call, _ api.GetJobRequest) (acts.Job, error) {
+		_, err := authn.RevokeToken(c.ctx, f.Cluster, console, f.Name(), id, time.Now())
+		return acts.Job{}, err
+	})}
+	if w := (caller{handler: stub.NetworkHandler(), token: token}).send(t, http.MethodGet, "/jobs/x?wait=60", nil); w.Code != http.StatusUnauthorized {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
+func (f *fixture) testPendingToken(t *testing.T) {
+	must(t, f.Approvals.PutPolicy(t.Context(), console, &cluster.SetPolicy{Act: "account.put", Needs: 1, Role: cluster.SecurityOfficer}))
+	owner := cluster.Actor{Kind: cluster.ByAccount, Name: "admin"}
+	token, _, err := authn.CreateToken(t.Context(), f.Cluster, owner, authn.TokenRequest{Name: "pending"}, time.Now())
+	approval := httperr.Approval(err)
+	if !slices.ContainsFunc(authn.ListTokens(f.State(), owner, f.Name(), time.Now()), func(l authn.Token) bool { return l.ID == token.ID && l.Pending }) {
+		t.Fatalf("the token is not listed as pending: %v", err)
+	}
+	w := caller{handler: f.server.SocketHandler()}.send(t, http.MethodPost, "/tokens/revoke", strings.NewReader(`{"id": "`+token.ID+`"}`), "Content-Type", api.JSON)
+	if state := f.State().Approvals[approval].State; w.Code != http.StatusOK || state != cluster.ApprovalWithdrawn {
+		t.Errorf("%d %s; the request is %s", w.Code, w.Body, state)
 	}
 }

@@ -19,9 +19,9 @@ func peopleRoutes() []route {
 		handleObject(api.ResetPassword, findPerson, resetPassword),
 		handleObject(api.RemovePerson, findPerson, removePerson),
 		handleObject(api.UnlockPerson, findOtherAccount, unlockPerson),
-		handleObject(api.ListSessions, findOtherAccount, listSessions),
+		handleObject(api.ListSessions, findAccount, listSessions),
 		handleObject(api.EndSessions, findOtherAccount, endSessions),
-		handleObject(api.ListFactors, findOtherAccount, listFactors),
+		handleObject(api.ListFactors, findAccount, listFactors),
 		handleObject(api.AddLoginCertificate, findOtherAccount, addLoginCertificate),
 		handleObject(api.RemoveFactor, findOtherAccount, removeFactor),
 	}
@@ -130,4 +130,8 @@ func removeFactor(c *call, a cluster.Account, q api.RemoveFactorRequest) (api.No
 		q.ID = sameKind[0].ID
 	}
 	return api.None{}, c.m.Accounts.RemoveFactor(c.ctx, c.actor, a.Name, q.Factor, q.ID)
+}
+
+func findAccount(c *call, q api.PersonRef) (cluster.Account, error) {
+	return c.m.Accounts.Account(q.Name)
 }

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"net/http"
 	"reflect"
+	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httperr"
@@ -43,6 +44,11 @@ func handleObject[Q, A, T any](op api.Op[Q, A], find func(*call, Q) (T, error), 
 				httpserve.DrainBody(c.http)
 			}
 			return err
+		}
+		if op.Method == http.MethodGet && c.actor.Token != "" { // it may have waited, and the token may have ended meanwhile
+			if err := c.m.State().CheckAPIToken(c.actor, time.Now()); err != nil {
+				return unauthenticated(c, err)
+			}
 		}
 		return respond(c, a)
 	}}

@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/labstack/echo/v4"
@@ -120,11 +121,14 @@ func (s *Server) ServeFile(ec echo.Context, m *node.Member, actor cluster.Actor,
 }
 
 func (s *Server) sendError(err error, ec echo.Context) {
+	if errors.Is(err, echo.ErrNotFound) {
+		err = httperr.NotFound(api.NoOperation)
+	}
 	r := httpserve.Report(ec, s.cfg.Log, err)
 	if ec.Response().Committed {
 		return
 	}
-	e := api.Error{Code: r.Code, Message: r.Message, Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err)}
+	e := api.Error{Code: r.Code, Message: r.Message, Reason: acts.ReasonOf(err), Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err)}
 	if e.Approval != "" {
 		setLocation(ec, "/approvals/"+e.Approval)
 	}

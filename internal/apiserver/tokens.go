@@ -41,8 +41,9 @@ func listTokens(c *call, p api.Page) ([]authn.Token, error) {
 	return paginate(c, p, c.visibleTokens(), func(t authn.Token) string { return t.ID })
 }
 
-func revokeToken(c *call, q api.RevokeTokenRequest) (authn.Token, error) {
-	return authn.RevokeToken(c.ctx, c.m.Cluster, c.actor, c.m.Name(), q.ID, time.Now())
+func revokeToken(c *call, q api.RevokeTokenRequest) (api.RevokeTokenResponse, error) {
+	token, err := authn.RevokeToken(c.ctx, c.m.Cluster, c.actor, c.m.Name(), q.ID, time.Now())
+	return api.RevokeTokenResponse{Token: token, Offline: c.situation().Silent()}, err
 }
 
 // socketLogins serves the operations for which a person logs in on the Unix socket.

@@ -91,6 +91,7 @@ type Token struct {
 	Created time.Time           `json:"created"`
 	Expires time.Time           `json:"expires"`
 	Expired bool                `json:"expired"`
+	Pending bool                `json:"pending,omitempty"` // it waits for approval, and does not work yet
 }
 
 func describeToken(a cluster.Account, t cluster.APIToken, now time.Time) Token {
@@ -162,7 +163,7 @@ func withTokenField(err error) error {
 // refuseSecret refuses a secret where a name belongs, before a message can repeat it.
 func refuseSecret(name string) error {
 	if strings.Contains(name, TokenPrefix) || strings.Contains(name, signingPrefix) {
-		return &cluster.Error{Code: cluster.Invalid, Message: "this looks like the secret of a token: give the name or ID of the token instead"}
+		return &cluster.Error{Code: cluster.Invalid, Message: "this looks like the secret of a token: give the ID of the token instead"}
 	}
 	return nil
 }
@@ -180,6 +181,13 @@ func ListTokens(s *cluster.State, actor cluster.Actor, node string, now time.Tim
 				tokens = append(tokens, describeToken(account, t, now))
 			}
 		}
+		for _, p := range s.PendingAPITokens(name, now) {
+			if all || own && actor.Token == "" {
+				t := describeToken(account, p.APIToken, now)
+				t.Pending = true
+				tokens = append(tokens, t)
+			}
+		}
 	}
 	return tokens
 }
@@ -193,7 +201,7 @@ func RevokeToken(ctx context.Context, r Replica, actor cluster.Actor, node, id s
 	tokens := ListTokens(r.State(), actor, node, now)
 	i := slices.IndexFunc(tokens, func(t Token) bool { return t.ID == strings.TrimSpace(id) })
 	if i < 0 {
-		return Token{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no API token with this ID that you may revoke: it may have been revoked already"}
+		return Token{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no API token with this ID that you may revoke: an ID is the name, a dot and eight characters. It may have been revoked already"}
 	}
 	if _, err := r.Apply(ctx, &cluster.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, actor); err != nil {
 		return Token{}, err

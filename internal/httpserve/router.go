@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"regexp"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/labstack/echo/v4"
 )
@@ -55,17 +55,12 @@ func LogQuietly(c echo.Context) { c.Set(quietKey, true) }
 // loggedPath returns the beginning of the path. Queries are not logged, because people type names into filters.
 func loggedPath(r *http.Request) string {
 	const most = 200
-	path := []rune(redactTokens(r.URL.Path))
+	path := []rune(authn.Redact(r.URL.Path))
 	if len(path) > most {
 		path = append(path[:most-1], '…')
 	}
 	return string(path)
 }
-
-var tokenPattern = regexp.MustCompile(`\b(kf[as]_)[0-9A-Za-z_-]{20,}`)
-
-// redactTokens removes API and signing tokens that somebody has pasted where a name belongs.
-func redactTokens(s string) string { return tokenPattern.ReplaceAllString(s, "${1}…") }
 
 // logRequests also sends errors, so that it can log the status that the caller gets.
 func logRequests(log *slog.Logger) echo.MiddlewareFunc {
@@ -134,7 +129,7 @@ func originOf(address string) string {
 // error under a reference, which is in the message.
 func Report(c echo.Context, log *slog.Logger, err error) httperr.Response {
 	r := httperr.Classify(err)
-	r.Message = redactTokens(r.Message)
+	r.Message = authn.Redact(r.Message)
 	SetRetryAfter(c, r.RetryAfter)
 	if r.Code != api.Internal {
 		return r

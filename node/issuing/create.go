@@ -228,9 +228,9 @@ func (i *Issuing) free(ctx context.Context, token *hsm.Token, slot string, spec 
 	taken := func(node, label string, id string) error {
 		switch {
 		case label == spec.Label:
-			return fieldError{"label", acts.Refuse("a key with the label %q already exists on %s: choose another label", spec.Label, node)}
+			return fieldError{"label", acts.Because(acts.KeyExists, acts.Refuse("a key with the label %q already exists on %s: choose another label", spec.Label, node))}
 		case id == hex.EncodeToString(spec.ID):
-			return idError{acts.Refuse("a key with the ID %x already exists on %s: choose another ID", spec.ID, node)}
+			return idError{acts.Because(acts.KeyExists, acts.Refuse("a key with the ID %x already exists on %s: choose another ID", spec.ID, node))}
 		}
 		return nil
 	}

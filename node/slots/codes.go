@@ -127,8 +127,10 @@ func codeError(slot string, err error) error {
 	text := ""
 	switch {
 	case errors.Is(err, hsm.WrongCode):
+		err = acts.Because(acts.WrongCode, err)
 		text = fmt.Sprintf("the authentication code for slot %q is wrong; it was tried once, because tokens may lock after a few wrong ones", slot)
 	case errors.Is(err, hsm.CodeLocked):
+		err = acts.Because(acts.CodeLocked, err)
 		text = fmt.Sprintf("the token of slot %q is locked after too many wrong codes: unlock it with the SO PIN and the HSM's own tool", slot)
 	case errors.Is(err, hsm.CodeLength):
 		text = fmt.Sprintf("the token of slot %q does not accept a code of that length", slot)

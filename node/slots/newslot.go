@@ -372,3 +372,6 @@ func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 	}
 	return nil
 }
+
+// AuthenticationCodes returns the code, for the checks of the API.
+func (n NewSlot) AuthenticationCodes() [][]byte { return [][]byte{n.Code} }

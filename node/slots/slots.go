@@ -296,10 +296,10 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 		return nil, s.absent(label)
 	}
 	if state == cluster.Down && s.Comes(label) {
-		return nil, acts.Refuse("slot %q is closed on node %s, which opens it automatically: try again in a moment", label, s.h.Name())
+		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s, which opens it automatically: try again in a moment", label, s.h.Name()))
 	}
 	if state != cluster.Active {
-		return nil, acts.Refuse("slot %q is closed on node %s: activate it first", label, s.h.Name())
+		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s: activate it first", label, s.h.Name()))
 	}
 	mod, err := s.around.Module(rec.Module)
 	if err != nil {
