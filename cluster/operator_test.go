@@ -7,7 +7,7 @@ func TestBackupOperator(t *testing.T) {
 	operator := &PutAccount{Name: "olaf", Hash: testHash, Roles: []RoleGrant{{Role: BackupOperator}}, New: true}
 	s := play(t, new(State), append(founding(), step{"node1", anna, operator})...)
 	for p := range grants {
-		_, may := map[Permission]bool{MayMakeBackups: true, MayView: true, MayKeepAccount: true, MayEndAct: true}[p]
+		_, may := map[Permission]bool{MayMakeBackups: true, MayView: true, MayKeepAccount: true, MayRevokeTokens: true, MayEndAct: true}[p]
 		if err := Authorize(s, as("olaf"), "node1", p, ""); (err == nil) != may {
 			t.Errorf("%s: %v", p, err)
 		}

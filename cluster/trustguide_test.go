@@ -34,6 +34,10 @@ func TestPoliciesOfTheTrustGuide(t *testing.T) {
 		access.Level:    {syncBuild, syncRelease},
 		access.Node:     {syncBuild, syncRelease},
 		access.Officer:  {slotSetMode, inviteAdd},
+
+		// An API token can ask for no more than its role.
+		access.APIRole:    {certificateIssue, syncBuild},
+		access.APIOfficer: {slotSetMode},
 	}
 	covered := func(act string) bool { return slices.Contains(recommended, act) }
 	for way, g := range guards {
