@@ -26,7 +26,9 @@ func admitLocal(c *call, op *api.Operation) (err error) {
 	if c.m == nil {
 		return c.notMember
 	}
-	c.catchUp()
+	if op.Method == http.MethodGet { // the leader decides on a change, and there is no token to check
+		c.catchUp()
+	}
 	return c.authorizeOperation(op)
 }
 
