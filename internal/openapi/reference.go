@@ -38,8 +38,11 @@ func Reference(doc *openapi3.T) map[string]string {
 	return pages
 }
 
+// tagTitles has the titles that are more than the tag with a capital letter.
+var tagTitles = map[string]string{"hsms": "HSMs", "openapi": "OpenAPI", "signingclients": "Signing clients", "tokens": "API tokens", "waiting": "Waiting keys"}
+
 func tagTitle(tag string) string {
-	return cmp.Or(map[string]string{"hsms": "HSMs", "openapi": "OpenAPI"}[tag], strings.ToUpper(tag[:1])+strings.ReplaceAll(tag[1:], "_", " "))
+	return cmp.Or(tagTitles[tag], strings.ToUpper(tag[:1])+tag[1:])
 }
 
 func operationSection(op *api.Operation, o *openapi3.Operation) string {
