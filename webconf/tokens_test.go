@@ -23,7 +23,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
-// tokenRows are a token that works and one that has expired and lost its roles.
+// tokenRows are a token that works, one that has expired and lost its roles, and one that waits for approval.
 func tokenRows(now time.Time, text string) []tokenRow {
 	return []tokenRow{
 		newTokenRow(authn.Token{ID: text + ".0123abcd", Name: text, Created: now, Expires: now.Add(time.Hour),
