@@ -49,7 +49,7 @@ func TestTokenForOneSlot(t *testing.T) {
 		}
 	}
 	denied(s.send(remove, "/signing-clients/other", "", nil))
-	denied(s.send(post, "/signing-clients/other/resume", "", nil))
+	s.refused(s.send(post, "/signing-clients/other/resume", "", nil), http.StatusForbidden, "socket_only")
 	s.ask(remove, "/signing-clients/own", nil, http.StatusNoContent, nil)
 
 	for _, label := range []string{"own", "other"} {
