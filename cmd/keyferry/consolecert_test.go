@@ -19,6 +19,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -155,6 +156,9 @@ func (n *companyNode) behindNginx() {
 		http { access_log off; client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t; `+server+"}")
 	nginx := exec.Command(nginxProgram(n.t), "-p", n.dir, "-e", "stderr", "-c", n.path("nginx.conf"))
 	nginx.Stderr, nginx.SysProcAttr = n.t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	// Pdeathsig follows the thread, and other tests end idle threads when they start HSM workers.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	if err := nginx.Start(); err != nil {
 		n.t.Fatal(err)
 	}
