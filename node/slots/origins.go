@@ -16,6 +16,10 @@ import (
 
 var errOrigins = acts.Refuse("the token has keys of other slots, so the action has to begin again and name them")
 
+// mostAttempts bounds how often an act begins again. The second attempt names what the login showed. More are needed if a slot
+// reports one of these keys while the act runs.
+const mostAttempts = 5
+
 // take runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
 func (s *Slots) take(ctx context.Context, create *cluster.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
 	var prints []string
@@ -27,7 +31,7 @@ func (s *Slots) take(ctx context.Context, create *cluster.BeginAct, rec seatReco
 			return err
 		}
 	}
-	for attempt := range 2 {
+	for attempt := range mostAttempts {
 		rec.From = origins(s.h.State(), rec, prints)
 		create.From = cluster.ListOf(rec.From...)
 		if err = s.h.Acts.DoAs(ctx, rec.By, create, func() error { return f(rec) }); !errors.Is(err, errOrigins) {
