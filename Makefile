@@ -75,7 +75,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/openapi internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile internal/preflight internal/configure
+SEQUENTIAL := internal/guides internal/openapi internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile internal/preflight internal/configure
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
@@ -198,7 +198,7 @@ size: ## what the replicated state of the planned size takes, and what is comput
 screenshots: deps-test ## pictures of the pages to screenshots/, and the one in README.md
 	mkdir -p screenshots
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
-	cp screenshots/coverage-light-1440.png docs/coverage.png
+	cp screenshots/coverage-light-1440.png docs/images/overview.png
 
 docs: ## write the OpenAPI document, docs/api and the API's table of permissions, docs/settings.md, and the table of kinds in docs/guides/notifications.md
 	$(GO) test ./internal/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update

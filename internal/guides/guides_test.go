@@ -1,0 +1,122 @@
+package guides
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/keyferry/keyferry/docs"
+)
+
+func TestRender(t *testing.T) {
+	for _, c := range []struct{ name, markdown, want string }{
+		{"anchors", "## 1. Run `keyferry init`, it's *Größe*\n## A\n## A", `<h2 id="1-run-keyferry-init-its-größe">1. Run <code>keyferry init</code>, it's <em>Größe</em></h2><h2 id="a">A</h2><h2 id="a-1">A</h2>`},
+		{"links", "[a](b.md#x) [b](../settings.md) [c](#y) [d](https://toml.io)", `<p><a href="/guides/b#x">a</a> <a href="/guides/settings">b</a> <a href="#y">c</a> <a href="https://toml.io">d</a></p>`},
+		{"files that are not served", "[the `x` format](../../backup/FORMAT.md#a), [b](gone.md), [c](../images/), ![d](gone.png)", `<p>the <code>x</code> format, b, c, d</p>`},
+		{"picture", "![A list](../images/a.png)", `<p><img src="/guides/images/a.png" alt="A list"></p>`},
+		{"code", "```sh\n  a <b> &\nc\n```", `<pre class="cmd" tabindex="0">  a &lt;b&gt; &amp;c</pre>`},
+		{"table", "| | n |\n|:-|-:|\n| a | 1 |", `<div class="table-wrap" role="region" tabindex="0" aria-label="Table 1"><table><thead><tr><td></td><th scope="col" class="num">n</th></tr></thead>` +
+			`<tbody><tr><td>a</td><td class="num">1</td></tr></tbody></table></div>`},
+		{"raw HTML", "<script>x</script>\n\n[a](javascript:x)", `<!-- raw HTML omitted --><p><a href="">a</a></p>`},
+	} {
+		m := newManual(fstest.MapFS{"guides/a.md": {Data: []byte("# The `title`\n" + c.markdown)}, "guides/b.md": {}, "settings.md": {}, "images/a.png": {}})
+		g, err := m.pages["a"].guide()
+		if got := strings.ReplaceAll(string(g.Body), "\n", ""); err != nil || g.Title != "The title" || got != c.want {
+			t.Errorf("%s: title %q, %v\n got %s\nwant %s", c.name, g.Title, err, got, c.want)
+		}
+	}
+}
+
+// TestLinks follows each link and picture of each page, as a browser would.
+func TestLinks(t *testing.T) {
+	link, followed := regexp.MustCompile(`(?:href|src)="([^"#]*)#?([^"]*)"`), 0
+	for name := range embedded().pages {
+		g, err := Read(name)
+		if err != nil || g.Title == "" {
+			t.Errorf("%s: title %q, %v", name, g.Title, err)
+		}
+		for _, m := range link.FindAllStringSubmatch(string(g.Body), -1) {
+			target, anchor := strings.TrimPrefix(m[1], Root+"/"), m[2]
+			if target == "" {
+				target = name
+			}
+			if _, isFile := Open(target); isFile || strings.HasPrefix(target, "https://") {
+				continue
+			}
+			followed++
+			to, err := Read(target)
+			if err != nil || anchor != "" && !strings.Contains(string(to.Body), ` id="`+anchor+`"`) {
+				t.Errorf("%s: %s leads nowhere", name, m[0])
+			}
+		}
+	}
+	if followed == 0 {
+		t.Error("found no links")
+	}
+}
+
+func TestUnknownNames(t *testing.T) {
+	for _, name := range []string{"", "nothing", "backups.md", "guides/backups", "../README", "images", "images/nothing.png", "../images/overview.png"} {
+		_, isFile := Open(name)
+		if _, err := Read(name); isFile || !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("%q is found", name)
+		}
+	}
+}
+
+// TestIndex requires that the index has every guide, and the same topics and order as the table in README.md.
+func TestIndex(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var inReadme, inIndex []string
+	for _, row := range regexp.MustCompile(`(?m)^\| ([\w ]+) \| (\[.*)$`).FindAllStringSubmatch(string(readme), -1) {
+		inReadme = append(inReadme, row[1]+":")
+		for _, link := range regexp.MustCompile(`\(docs/([^)]+)\)`).FindAllStringSubmatch(row[2], -1) {
+			inReadme = append(inReadme, Root+"/"+nameOf(link[1]))
+		}
+	}
+	for _, topic := range Index() {
+		inIndex = append(inIndex, topic.Title+":")
+		for _, g := range topic.Guides {
+			inIndex = append(inIndex, g.Path)
+		}
+	}
+	if !slices.Equal(inReadme, inIndex) {
+		t.Errorf("README.md and index.go differ:\n%v\n%v", inReadme, inIndex)
+	}
+	files, err := fs.Glob(docs.Files, "guides/*")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		if !slices.Contains(inIndex, Root+"/"+nameOf(file)) {
+			t.Errorf("add docs/%s to index.go and README.md", file)
+		}
+	}
+}
+
+func TestSearch(t *testing.T) {
+	if got, want := Search("  EJBCA use "), []Hit{{"Use EJBCA with a cluster", "/guides/ejbca"}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("a title: got %v, want %v", got, want)
+	}
+	section := outline("backups").Headings[0]
+	if got := Search(section.Text + " cluster"); !slices.Contains(got, Hit{"Back up a cluster: " + section.Text, "/guides/backups#" + section.Anchor}) {
+		t.Errorf("a heading with a word of its title: %v", got)
+	}
+	if got := Search("restore"); strings.Contains(got[0].Path, "#") || !strings.Contains(got[len(got)-1].Path, "#") {
+		t.Errorf("guides do not come before sections: %v", got)
+	}
+	for _, text := range []string{"", " ", "xyzzy", "restore xyzzy"} {
+		if got := Search(text); got != nil {
+			t.Errorf("%q finds %v", text, got)
+		}
+	}
+}
