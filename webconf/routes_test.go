@@ -46,7 +46,7 @@ func fill(path string) string {
 
 // openRoutes are what anybody may ask for. Whoever adds one has to add it here too.
 var openRoutes = []string{"GET /static/:hash/:file", "POST /theme", "GET /setup", "POST /setup", "GET /login", "POST /login",
-	"GET /login/code", "POST /login/code", "GET /login/passkey", "POST /login/passkey", "POST /login/certificate"}
+	"GET /login/code", "POST /login/code", "GET /login/passkey", "POST /login/passkey", "POST /login/certificate", "GET /guides", "GET /guides/*"}
 
 // withoutSession asks every route without a session: nothing is done, and nothing is told.
 func withoutSession(t *testing.T, a *appliance) {

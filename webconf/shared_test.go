@@ -24,6 +24,7 @@ func TestReading(t *testing.T) {
 		test func(*testing.T, *appliance)
 	}{
 		{"static files", staticFiles},
+		{"guides", readGuides},
 		{"theme", themeInBrowser},
 		{"long path in the log", longPathInLog},
 		{"API over TCP", apiNeedsToKnowWhoAsks},

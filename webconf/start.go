@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -22,7 +23,7 @@ const started cluster.Permission = "started"
 
 // startRoutes is all that the console of a node is while it belongs to no cluster.
 func startRoutes() []route {
-	return append(restoreRoutes(), []route{
+	return slices.Concat(restoreRoutes(), guideRoutes(), []route{
 		{get, "/static/:hash/:file", public, staticFile, none},
 		{post, "/theme", public, setTheme, small},
 		{get, "/", public, startPage, none},
@@ -34,7 +35,7 @@ func startRoutes() []route {
 		{post, "/join/look", started, lookAtMember, small},
 		{post, "/join", started, join, small},
 		{get, "/leave", public, leaveStart, none},
-	}...)
+	})
 }
 
 type newKey struct{}

@@ -1,0 +1,119 @@
+package webconf
+
+import (
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/assets"
+	"github.com/keyferry/keyferry/internal/guides"
+)
+
+// guidePages are the index and one guide. TestGuidesInTheFrame draws all of them once.
+func guidePages() []page {
+	g, err := guides.Read("backups")
+	if err != nil {
+		panic(err)
+	}
+	return []page{indexOfGuides(), pageOfGuide(g)}
+}
+
+// TestGuidesInTheFrame finds, among other things, a heading whose anchor is an ID of the layout.
+func TestGuidesInTheFrame(t *testing.T) {
+	t.Parallel()
+	files, err := newStatic()
+	if err != nil {
+		t.Fatal(err)
+	}
+	views, err := newViews(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages := everyPage("empty")
+	p := pages[slices.IndexFunc(pages, func(p drawnPage) bool { return p.Name == "guide" })].page
+	for _, topic := range guides.Index() {
+		for _, hit := range topic.Guides {
+			if p.Data, err = guides.Read(strings.TrimPrefix(hit.Path, guides.Root+"/")); err != nil {
+				t.Fatal(err)
+			}
+			html, err := views.draw(p)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, complaint := range inspect(frameScript.ReplaceAllString(string(html), "")) {
+				t.Errorf("%s: %s", hit.Path, complaint)
+			}
+		}
+	}
+}
+
+var frameScript = regexp.MustCompile(`<script src="/static/[^"]+" defer></script>`)
+
+// TestLinksToGuides reads the sources, because no fixture reaches every branch that links to a guide.
+func TestLinksToGuides(t *testing.T) {
+	t.Parallel()
+	link := regexp.MustCompile(`(?:"/guides/|\bGuide(?::| =) +")([\w/-]+(?:#[\w-]+)?)"`)
+	for dir, pattern := range map[fs.FS]string{assets.Templates(): "*.html", os.DirFS("."): "*.go", os.DirFS("situation"): "*.go", os.DirFS("paths"): "*.go"} {
+		names, err := fs.Glob(dir, pattern)
+		if err != nil || len(names) == 0 {
+			t.Fatalf("%s: no files: %v", pattern, err)
+		}
+		for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+			source, err := fs.ReadFile(dir, name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range link.FindAllSubmatch(source, -1) {
+				if err := checkGuide(string(m[1])); err != nil {
+					t.Errorf("%s: %v", name, err)
+				}
+			}
+		}
+	}
+}
+
+// checkGuide returns an error unless a target such as "backups#5-run-a-drill" exists.
+func checkGuide(target string) error {
+	name, anchor, _ := strings.Cut(target, "#")
+	g, err := guides.Read(name)
+	if err != nil {
+		return fmt.Errorf("guide %s: %w", name, err)
+	}
+	var anchors []string
+	for _, h := range g.Headings {
+		anchors = append(anchors, h.Anchor)
+	}
+	if anchor != "" && !slices.Contains(anchors, anchor) {
+		return fmt.Errorf("guide %s has no #%s, but #%s", name, anchor, strings.Join(anchors, ", #"))
+	}
+	return nil
+}
+
+// readGuides reads the guides without a login.
+func readGuides(t *testing.T, a *appliance) {
+	b := a.browser(t)
+	b.follow(b.get("/guides/")).wants(t, http.StatusOK, "Back up a cluster")
+	page := b.get("/guides/backups")
+	page.wants(t, http.StatusOK, "Back up a cluster", "keyferry backup drill")
+	if cookie := page.header.Get("Set-Cookie"); cookie != "" || strings.Contains(page.body, "TopSecretSlot") {
+		t.Errorf("a stranger gets a session (%q), or learns of a slot", cookie)
+	}
+	b.get("/guides/api/keys").wants(t, http.StatusOK, "API: Keys")
+	if picture := b.get("/guides/images/overview.png"); picture.header.Get("Content-Type") != "image/png" || !strings.HasPrefix(picture.body, "\x89PNG") {
+		t.Errorf("the picture: %d, %v", picture.status, picture.header)
+	}
+	for _, path := range []string{"/guides/nothing", "/guides/images", "/guides/..%2fREADME"} {
+		b.get(path).wants(t, http.StatusNotFound)
+	}
+}
+
+func TestGuidesOfANewNode(t *testing.T) {
+	t.Parallel()
+	a, _ := newAppliance(t, "node1")
+	readGuides(t, a)
+}
