@@ -7,6 +7,9 @@ import (
 	"strconv"
 )
 
+// On is a page as another node shows it, reached through the node of the login. For that node itself, it leads to path.
+func On(node, path string) string { return "/on/" + url.PathEscape(node) + path }
+
 // Slot is the page of a slot.
 func Slot(label string) string { return "/slots/" + url.PathEscape(label) }
 
@@ -80,6 +83,7 @@ func Drill(id string) string { return Drills + "/" + url.PathEscape(id) }
 
 // Functions are what templates can call of this package.
 var Functions = template.FuncMap{
+	"on":              On,
 	"chainPath":       Chain,
 	"identityKeyPath": IdentityKey,
 	"auditPath":       AuditEntry,

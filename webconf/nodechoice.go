@@ -1,0 +1,83 @@
+package webconf
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// Fields of a form for selected nodes.
+const (
+	onField     = "on"      // a selected node
+	onFormField = "on-form" // the name of the form; it also shows that a selection was offered
+	onPageField = "on-page" // the address of the page with the form
+)
+
+// protocolForward is the first protocol whose nodes take forwarded requests.
+const protocolForward = 4
+
+// A nodeOffer is what a form says about one node.
+type nodeOffer struct {
+	Selected bool   // at first
+	Note     string // a few words beside the name, such as "closed"
+	Cannot   string // why it cannot be selected, such as "has this slot"
+	Omit     bool   // the form is not about this node
+}
+
+// A nodeChoice is the nodes on which a form can act. The template "onnodes" draws it.
+type nodeChoice struct {
+	Form  string // as for readForm
+	Page  string // address of the page with the form
+	Error string
+	Nodes []nodeOption // empty if the form acts on the node that shows it
+}
+
+type nodeOption struct {
+	nodeOffer
+	Name string
+	Mark words.Mark // why a request would not reach it now; zero if it would
+}
+
+// newNodeChoice asks offer about each node. Handlers use chooseNodes, which also looks at the request.
+func newNodeChoice(s *situation.Situation, form string, offer func(node string) nodeOffer) nodeChoice {
+	choice := nodeChoice{Form: form}
+	if len(s.State.Nodes) == 1 {
+		return choice
+	}
+	for _, name := range s.Names() {
+		o := nodeOption{nodeOffer: offer(name), Name: name}
+		switch {
+		case o.Omit:
+			continue
+		case name == s.Node:
+		case !s.Seen[name].Answers:
+			o.Mark = words.Mark{Tone: "bad", Icon: "bad", Word: "offline"}
+		case s.State.Nodes[name].Protocol < protocolForward:
+			o.Mark = words.Mark{Tone: "warn", Icon: "warn", Word: "older version"}
+		}
+		o.Selected = o.Selected && o.Cannot == ""
+		choice.Nodes = append(choice.Nodes, o)
+	}
+	return choice
+}
+
+// chooseNodes returns the choice for a form of this page. A selection that was sent with the form, or is in the
+// address as ?on=, replaces that of offer.
+func (c *call) chooseNodes(form string, offer func(node string) nodeOffer) nodeChoice {
+	choice := newNodeChoice(c.look(), form, offer)
+	selected, given := c.QueryParams()[onField]
+	choice.Page = c.Request().URL.RequestURI()
+	if sent := c.Request().PostForm; sent.Get(onFormField) == form {
+		selected, given, choice.Page = sent[onField], true, sent.Get(onPageField)
+	}
+	for i, o := range choice.Nodes {
+		if given {
+			choice.Nodes[i].Selected = o.Cannot == "" && slices.Contains(selected, o.Name)
+		}
+	}
+	return choice
+}
+
+// Long reports whether the list needs a box that scrolls.
+func (n nodeChoice) Long() bool { return len(n.Nodes) > 12 }
