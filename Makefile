@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-to
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client examples test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client examples test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -30,7 +30,7 @@ build: ## build bin/keyferry
 deb: deps-build ## build the Debian package and its checksum in dist/; outside a git checkout, give VERSION=v1.2.3
 	GO=$(GO) $(GO) run -buildvcs=false ./internal/packaging $(VERSION) $(DIST)
 
-demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with an example key
+demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with example keys and backups
 	$(BIN) demo --story --dir $(DEMO_DIR) --port-base $(PORT_BASE) --ready $(DEMO_DIR)/ready.json
 
 # Tests that start nodes wait for them most of the time, so JOBS suites run at once, each with PARALLEL tests.
@@ -195,10 +195,12 @@ sim: ## 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100
 size: ## what the replicated state of the planned size takes, and what is computed from it
 	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./cluster ./node
 
-screenshots: deps-test ## pictures of the pages to screenshots/, and the one in README.md
+screenshots: deps-test ## the pictures of README.md and the guides to docs/images, from the demo, which must be healthy
+	KEYFERRY_PICTURES=$(CURDIR)/docs/images $(GO) test -run '^TestPictures$$' -count=1 ./cmd/keyferry
+
+all-screenshots: deps-test ## a picture of each page to screenshots/: light, dark and narrow
 	mkdir -p screenshots
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
-	cp screenshots/coverage-light-1440.png docs/images/overview.png
 
 docs: ## write the OpenAPI document, docs/api and the API's table of permissions, docs/settings.md, and the table of kinds in docs/guides/notifications.md
 	$(GO) test ./internal/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update

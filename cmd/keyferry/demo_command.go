@@ -35,6 +35,6 @@ cluster is ready, the file named by --ready is written, with addresses and passw
 	c.Flags().IntVar(&opts.PortBase, "port-base", 8440, "first of six `ports`: three for WebConf, three for connections between nodes")
 	c.Flags().StringVar(&opts.ReadyFile, "ready", "", "`file` to write when the cluster is ready")
 	c.Flags().StringVar(&opts.Sync, "sync", cluster.Automatic, "how keys of new slots are synchronized: automatic, approval or manual")
-	c.Flags().BoolVar(&opts.Story, "story", false, "create a CA key and certificate on node1 with pkcs11-tool, as an example")
+	c.Flags().BoolVar(&opts.Story, "story", false, "start with example keys, certificates and backups; with another --sync than automatic, with one key on node1")
 	return c
 }

@@ -62,7 +62,7 @@ func TestDemo(t *testing.T) {
 // checkReady holds the ready file to what other programs rely on.
 func checkReady(t *testing.T, d *testDemo, dir string, base int) {
 	t.Helper()
-	if len(d.Nodes) != 3 || d.Admin.User != "admin" || d.Admin.Password == "" {
+	if len(d.Nodes) != 3 || d.Admin.User != "admin" || d.Admin.Password == "" || d.RecoveryCode != "" {
 		t.Errorf("ready: %+v", d.Ready)
 	}
 	for i, n := range d.Nodes {

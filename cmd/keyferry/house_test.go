@@ -95,7 +95,7 @@ var house = map[string][]string{
 	"internal/support":         {"internal/config"},
 	"internal/unixsock":        {},
 	"internal/daemon":          {"cluster", "hsm", "internal/config", "internal/membernote", "internal/support", "internal/unixsock", "internal/webcert", "node", "node/acts", "node/backups", "node/nodekey", "webconf"},
-	"internal/demo":            {"cluster", "internal/api", "internal/config", "node", "node/coverage", "node/slots"},
+	"internal/demo":            {"cluster", "internal/api", "internal/config", "node", "node/acts", "node/coverage", "node/issuing", "node/signing", "node/slots"},
 	"internal/guides":          {"docs"},
 	"docs":                     {},
 	"internal/seed":            {},
@@ -133,7 +133,7 @@ var owners = map[string][]string{
 	"github.com/ProtonMail/":       {"pubkey"},
 	"github.com/minio/minio-go":    {"node/backups"},
 	"github.com/klauspost/":        {"backup"},
-	"github.com/pkg/sftp":          {"node/backups"},
+	"github.com/pkg/sftp":          {"node/backups", "internal/demo"},
 	"github.com/miekg/pkcs11":      {"hsm/worker", "card/reader", "bench", "hsm/hsmtest"}, // the last stands for other programs
 	"github.com/wneessen/go-mail":  {"internal/notify/send"},
 	"github.com/getkin/":           {"internal/openapi"},
@@ -142,7 +142,7 @@ var owners = map[string][]string{
 	"github.com/prometheus/":       {"webconf"},
 	"github.com/yuin/goldmark":     {"internal/guides"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
-	"golang.org/x/crypto":          {"internal/certs", "internal/keyfile", "node", "pubkey"},
+	"golang.org/x/crypto":          {"internal/certs", "internal/demo", "internal/keyfile", "node", "pubkey"},
 	"net/http":                     {"internal/openapi", "internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/demo", "internal/notify/send", "internal/outward"},
 }
 

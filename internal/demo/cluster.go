@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/config"
 	toml "github.com/pelletier/go-toml/v2"
 )
@@ -19,19 +20,23 @@ import (
 type Cluster struct {
 	Nodes []*Node
 
-	opts     Options
-	secrets  secrets
-	syncTime time.Duration // from the creation of the story's key until every node had it; 0 if it was not copied
-	closed   map[seat]bool // slots that the user has changed, so that the demo can no longer open them
+	opts    Options
+	saved   saved
+	backups *backupServer // nil without examples
+	closed  map[seat]bool // slots that the user has changed, so that the demo can no longer open them
 }
 
 // A seat is a slot on one node.
 type seat struct{ slot, node string }
 
-// secrets are kept in the demo's directory, so that it can be started again.
-type secrets struct {
+// saved is kept in the demo's directory, so that it can be started again.
+type saved struct {
 	Password string `json:"password"`
 	PIN      string `json:"pin"`
+
+	Examples     bool   `json:"examples,omitempty"` // decided at the first start, so that the user's own cluster never gets them
+	Finished     bool   `json:"finished,omitempty"` // all examples were created
+	RecoveryCode string `json:"recovery_code,omitempty"`
 }
 
 func findSoftHSM() (string, error) {
@@ -53,7 +58,7 @@ func NewCluster(opts Options) (*Cluster, error) {
 }
 
 // PIN returns the code of the slot ManualSlot.
-func (c *Cluster) PIN() string { return c.secrets.PIN }
+func (c *Cluster) PIN() string { return c.saved.PIN }
 
 func (c *Cluster) prepare() error {
 	module, err := findSoftHSM()
@@ -69,8 +74,13 @@ func (c *Cluster) prepare() error {
 	if err := c.removeReady(); err != nil {
 		return err
 	}
-	if err := c.loadSecrets(); err != nil {
+	if err := c.load(); err != nil {
 		return err
+	}
+	if c.saved.Examples {
+		if c.backups, err = startBackupServer(c.opts.Dir); err != nil {
+			return fmt.Errorf("starting the backup server: %w", err)
+		}
 	}
 	for i := range NodeCount {
 		n, err := c.prepareNode(i, module)
@@ -82,18 +92,19 @@ func (c *Cluster) prepare() error {
 	return nil
 }
 
-func (c *Cluster) loadSecrets() error {
-	path := filepath.Join(c.opts.Dir, "demo.json")
-	b, err := os.ReadFile(path)
+func (c *Cluster) savedFile() string { return filepath.Join(c.opts.Dir, "demo.json") }
+
+// load reads what an earlier run has saved, or begins a new demo.
+func (c *Cluster) load() error {
+	b, err := os.ReadFile(c.savedFile())
 	if err == nil {
-		return json.Unmarshal(b, &c.secrets)
+		return json.Unmarshal(b, &c.saved)
 	}
-	c.secrets = secrets{Password: randomText(20), PIN: randomText(12)}
-	if b, err = json.Marshal(c.secrets); err != nil {
-		return err
-	}
-	return os.WriteFile(path, b, 0o600)
+	c.saved = saved{Password: randomText(20), PIN: randomText(12), Examples: c.opts.Story && c.opts.Sync == cluster.Automatic}
+	return c.save()
 }
+
+func (c *Cluster) save() error { return writeJSON(c.savedFile(), c.saved) }
 
 func randomText(n int) string { return strings.ToLower(rand.Text())[:n] }
 
@@ -116,6 +127,9 @@ func (c *Cluster) prepareNode(i int, module string) (*Node, error) {
 	cfg.WebConf.URL = "https://" + cfg.WebConf.Listen
 	cfg.Peer.Listen = fmt.Sprintf("127.0.0.1:%d", c.opts.PortBase+NodeCount+i)
 	cfg.Peer.Address = cfg.Peer.Listen
+	if c.backups != nil {
+		cfg.Backups = []config.Backup{c.backups.destination}
+	}
 	b, err := toml.Marshal(cfg)
 	if err != nil {
 		return nil, err
@@ -133,6 +147,9 @@ func codesDir(dir string) string {
 
 // Stop stops the daemons, all at once: no leader is left to hand over to.
 func (c *Cluster) Stop() {
+	if c.backups != nil {
+		defer c.backups.listener.Close()
+	}
 	for _, n := range c.Nodes {
 		n.Terminate()
 	}

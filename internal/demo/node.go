@@ -87,6 +87,7 @@ func (n *Node) Await(ctx context.Context, what string, f func() (bool, error)) e
 func (n *Node) Terminate() {
 	if n.daemon != nil && n.daemon.Process != nil {
 		n.daemon.Process.Signal(syscall.SIGTERM)
+		n.daemon.Process.Signal(syscall.SIGCONT) // the user may have paused it
 	}
 }
 

@@ -12,6 +12,8 @@ type Ready struct {
 	CAFile string      `json:"ca_file"`
 	Admin  ReadyAdmin  `json:"admin"`
 	Slots  []ReadySlot `json:"slots"`
+
+	RecoveryCode string `json:"recovery_code,omitempty"` // only in a demo with examples
 }
 
 // A ReadyNode describes a running node.
@@ -37,26 +39,30 @@ type ReadySlot struct {
 	PIN   string `json:"pin,omitempty"`
 }
 
-// writeReady writes the ready file atomically. It holds the secrets of the demo.
+// writeReady writes the ready file, which holds the secrets of the demo.
 func (c *Cluster) writeReady() error {
 	if c.opts.ReadyFile == "" {
 		return nil
 	}
-	r := Ready{CAFile: c.caFile(), Admin: ReadyAdmin{AdminUser, c.secrets.Password},
-		Slots: []ReadySlot{{ManualSlot, "manual", c.secrets.PIN}, {Label: GeneratedSlot, Mode: "generated"}}}
+	r := Ready{CAFile: c.caFile(), RecoveryCode: c.saved.RecoveryCode, Admin: ReadyAdmin{AdminUser, c.saved.Password},
+		Slots: []ReadySlot{{ManualSlot, "manual", c.saved.PIN}, {Label: GeneratedSlot, Mode: "generated"}}}
 	for _, n := range c.Nodes {
 		m := n.Config.Modules[0]
 		r.Nodes = append(r.Nodes, ReadyNode{n.Name, n.Config.WebConf.URL, n.Config.Socket, m.Path, m.Env, n.daemon.Process.Pid})
 	}
-	b, err := json.MarshalIndent(r, "", "  ")
+	return writeJSON(c.opts.ReadyFile, r)
+}
+
+// writeJSON replaces a file atomically. Only its owner can read it.
+func writeJSON(path string, v any) error {
+	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
 	}
-	tmp := c.opts.ReadyFile + ".new"
-	if err := os.WriteFile(tmp, append(b, '\n'), 0o600); err != nil {
+	if err := os.WriteFile(path+".new", append(b, '\n'), 0o600); err != nil {
 		return err
 	}
-	return os.Rename(tmp, c.opts.ReadyFile)
+	return os.Rename(path+".new", path)
 }
 
 // removeReady removes the ready file, so that nobody takes an old one for this run's.

@@ -69,14 +69,14 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 		for _, v := range list.Here {
 			here[v.Label] = v
 		}
-		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: cluster.Manual, Code: []byte(c.secrets.PIN), Sync: c.opts.Sync}, {Label: GeneratedSlot, Mode: cluster.Generated, Sync: c.opts.Sync}} {
+		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: cluster.Manual, Code: []byte(c.saved.PIN), Sync: c.opts.Sync}, {Label: GeneratedSlot, Mode: cluster.Generated, Sync: c.opts.Sync}} {
 			v, ok := here[s.Label]
 			switch {
 			case !ok:
 				_, err = api.CreateSlot.Call(ctx, n.api.api, s)
 			case v.State == cluster.Active:
 			case v.Mode == cluster.Manual && s.Label == ManualSlot:
-				_, err = api.ActivateSlot.Call(ctx, n.api.api, api.CodeRequest{SlotRef: api.SlotRef{Slot: s.Label}, Code: []byte(c.secrets.PIN)})
+				_, err = api.ActivateSlot.Call(ctx, n.api.api, api.CodeRequest{SlotRef: api.SlotRef{Slot: s.Label}, Code: []byte(c.saved.PIN)})
 			case v.Mode != cluster.Generated:
 				err = errors.New("its code was changed")
 			}
@@ -142,7 +142,7 @@ func (c *Cluster) createAdmin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	form := url.Values{"code": {code}, "name": {AdminUser}, "password": {c.secrets.Password}, "again": {c.secrets.Password}}
+	form := url.Values{"code": {code}, "name": {AdminUser}, "password": {c.saved.Password}, "again": {c.saved.Password}}
 	resp, err := browser.PostForm(first.Config.WebConf.URL+"/setup", form)
 	if err != nil {
 		return fmt.Errorf("creating the administrator: %w", err)

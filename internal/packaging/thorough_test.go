@@ -110,7 +110,7 @@ type demoNode struct {
 	PID    int    `json:"pid"`
 }
 
-// runDemo runs the demo outside the checkout until the test ends, and returns its first node once the example key is on all three.
+// runDemo runs the demo outside the checkout until the test ends, and returns its first node once the example keys are on all three.
 func runDemo(t *testing.T, program string) demoNode {
 	t.Helper()
 	hsmtest.SoftHSMLibrary(t)
@@ -144,9 +144,9 @@ func runDemo(t *testing.T, program string) demoNode {
 	var status string
 	if !await.Within(2*time.Minute, func() bool {
 		status = run(t, "/", program, "status", "--socket", first.Socket)
-		return strings.Contains(status, "1, of which 1 on every node")
+		return strings.Contains(status, "5, of which 5 on every node")
 	}) {
-		t.Errorf("the example key is not on every node:\n%s", status)
+		t.Errorf("the example keys are not on every node:\n%s", status)
 	}
 	page := run(t, "/", "curl", "--silent", "--show-error", "--fail", "--noproxy", "*", "--cacert", ready.CAFile, first.WebConf+"/login")
 	contains(t, strings.ToLower(page), "password")

@@ -1,0 +1,160 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/signing"
+)
+
+// The labels of examples that others refer to.
+const (
+	IssuingLabel = "Demo Issuing CA"
+	SigningLabel = "Release signing"
+)
+
+// An exampleKey is a key with a certificate from a CA in ManualSlot.
+type exampleKey struct {
+	slot, label, keyType string
+	kind, use            string // of the key and of its certificate
+	issuer               string // empty for the root
+	days                 int
+}
+
+var exampleKeys = []exampleKey{
+	{ManualSlot, StoryLabel, "ec-p384", cluster.UseCA, issuing.ForCA, "", 3650}, // only if pkcs11-tool has not created it
+	{ManualSlot, IssuingLabel, "ec-p384", cluster.UseCA, issuing.ForCA, StoryLabel, 1825},
+	{ManualSlot, "Demo OCSP Responder", "ec-p256", cluster.UseOCSP, issuing.ForOCSP, IssuingLabel, 365},
+	{GeneratedSlot, "www.example.com", "rsa-2048", cluster.UseOther, issuing.ForTLS, IssuingLabel, 200},
+	{GeneratedSlot, SigningLabel, "ec-p256", cluster.UseOther, issuing.ForCode, IssuingLabel, 730},
+}
+
+// createExamples fills a new demo with a small PKI, its users and its backups. It continues after an interruption, but once it
+// has finished, it never brings back what the user has removed.
+func (c *Cluster) createExamples(ctx context.Context) error {
+	if !c.saved.Examples || c.saved.Finished {
+		return nil
+	}
+	for _, k := range exampleKeys {
+		if err := c.Nodes[0].api.createKey(ctx, k); err != nil {
+			return fmt.Errorf("creating the key %q: %w", k.label, err)
+		}
+	}
+	if err := c.addUsersOfKeys(ctx); err != nil {
+		return fmt.Errorf("adding an application and a signing client: %w", err)
+	}
+	if err := c.awaitCopies(ctx); err != nil {
+		return err
+	}
+	if err := c.setUpBackups(ctx); err != nil {
+		return fmt.Errorf("setting up backups: %w", err)
+	}
+	if err := c.drill(ctx); err != nil {
+		return fmt.Errorf("running a drill: %w", err)
+	}
+	c.saved.Finished = true
+	return c.save()
+}
+
+// createKey creates whichever of a key and its certificate is missing.
+func (c client) createKey(ctx context.Context, k exampleKey) error {
+	key := api.KeyRef{Slot: k.slot, Key: k.label}
+	status, err := api.GetCertificate.Call(ctx, c.api, key)
+	if api.CodeOf(err) == api.NotFound {
+		_, err = api.CreateKey.Call(ctx, c.api, api.CreateKeyRequest{SlotRef: api.SlotRef{Slot: k.slot}, NewKey: issuing.NewKey{Type: k.keyType, Label: k.label, Kind: k.kind}})
+	}
+	if err != nil || len(status.Chain) > 0 {
+		return err
+	}
+	order := issuing.Order{Wanted: issuing.Wanted{Use: k.use, Name: k.label, Organization: "Demo", Days: k.days}}
+	if k.issuer != "" {
+		order.IssuerSlot, order.IssuerKey = ManualSlot, k.issuer
+	}
+	if k.use == issuing.ForTLS {
+		order.Hosts = []string{k.label}
+	}
+	_, err = api.CreateCertificate.Call(ctx, c.api, api.NewCertificateOrder(key, order))
+	return err
+}
+
+// addUsersOfKeys registers an application, and a signing client whose access token it writes to a file.
+func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
+	first := c.Nodes[0].api.api
+	app := cluster.App{Slots: []string{GeneratedSlot}, Restart: cluster.Restart{Kind: cluster.RestartNone}}
+	if _, err := api.PutApplication.Call(ctx, first, api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app}); err != nil {
+		return err
+	}
+	if clients, err := api.ListSigningClients.Call(ctx, first, api.Page{}); err != nil || len(clients) > 0 {
+		return err
+	}
+	added, err := api.AddSigningClient.Call(ctx, first, signing.NewClient{Name: "build-server", Slot: GeneratedSlot, Keys: []string{SigningLabel}})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(c.opts.Dir, added.Name+".token"), []byte(added.Token+"\n"), 0o600)
+}
+
+func (c *Cluster) awaitCopies(ctx context.Context) error {
+	first := c.Nodes[0]
+	return first.Await(ctx, "all keys are on every node, with their certificates", func() (bool, error) {
+		list, err := first.api.coverage(ctx)
+		return err == nil && len(list) >= len(exampleKeys) && !slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return !k.Complete() || k.Certs == 0 }), nil
+	})
+}
+
+// setUpBackups creates the recovery code, after which the nodes create backups automatically, and waits for those.
+func (c *Cluster) setUpBackups(ctx context.Context) error {
+	first := c.Nodes[0]
+	status, err := api.GetBackupStatus.Call(ctx, first.api.api, api.None{})
+	if err != nil {
+		return err
+	}
+	if status.Code == nil {
+		code, err := api.CreateRecoveryCode.Call(ctx, first.api.api, api.CreateRecoveryCodeRequest{})
+		if err != nil {
+			return err
+		}
+		c.saved.RecoveryCode = code.Code
+		if err := c.save(); err != nil { // before it takes effect, so that it cannot be lost
+			return err
+		}
+		if _, err := api.ConfirmRecoveryCode.Call(ctx, first.api.api, api.ConfirmRecoveryCodeRequest{RecoveryCode: code}); err != nil {
+			return err
+		}
+	}
+	return first.Await(ctx, "the backups on the backup server restore everything", func() (bool, error) {
+		status, err := api.GetBackupStatus.Call(ctx, first.api.api, api.None{})
+		return err == nil && status.Coverage.Elsewhere, nil
+	})
+}
+
+// drill has the first node verify the keys in its newest backup.
+func (c *Cluster) drill(ctx context.Context) error {
+	first := c.Nodes[0].api.api
+	status, err := api.GetBackupStatus.Call(ctx, first, api.None{})
+	if err != nil {
+		return err
+	}
+	runs := status.Nodes[0].Runs
+	if len(runs) == 0 {
+		return errors.New("the first node has no backup")
+	}
+	started, err := api.StartDrill.Call(ctx, first, api.BackupForm{Code: []byte(c.saved.RecoveryCode), Stored: runs[0].Target + "/" + runs[0].File})
+	job := started.Job
+	for err == nil && job.State == acts.JobRunning {
+		job, err = api.GetJob.Call(ctx, first, api.GetJobRequest{ID: job.ID, Wait: 30})
+	}
+	if err == nil && job.State != acts.JobDone {
+		return errors.New(job.Error)
+	}
+	return err
+}

@@ -1,0 +1,111 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+)
+
+// printWelcome tells the user how to reach the demo and what to try.
+func (c *Cluster) printWelcome(ctx context.Context) {
+	n := c.Nodes
+	fmt.Fprintf(c.opts.Out, `
+Three nodes with SoftHSM2 are running. One login manages all of them:
+
+    %s    (node2: %s, node3: %s)
+    user      %s
+    password  %s
+
+The browser does not know the certificate. Import %s
+as an authority, or compare the fingerprint in the browser with the one that "keyferry status" prints.
+`, n[0].Config.WebConf.URL, n[1].Config.WebConf.URL, n[2].Config.WebConf.URL, AdminUser, c.saved.Password, c.caFile())
+	if c.saved.Examples {
+		c.printHealth(ctx)
+		c.printSuggestions()
+	} else {
+		c.printStory()
+		fmt.Fprintf(c.opts.Out, "\nCreate a key on node1, in the slot %q with the code %s:\n\n%s\n", ManualSlot, c.saved.PIN, c.keyCommand())
+	}
+	fmt.Fprintf(c.opts.Out, `
+Use the command line on node1:
+
+    export KEYFERRY_SOCKET=%s
+    %s coverage
+
+Press Ctrl-C to stop the demo. Run the same command to continue.
+`, n[0].Config.Socket, os.Args[0])
+}
+
+// printStory describes a demo that has at most the story's key.
+func (c *Cluster) printStory() {
+	switch {
+	case !c.opts.Story:
+	case c.opts.Sync == cluster.Automatic:
+		fmt.Fprintf(c.opts.Out, "\nThis continues an earlier demo. For one with example keys and backups, remove %s first.\n", c.opts.Dir)
+	default:
+		fmt.Fprintf(c.opts.Out, `
+Another program has created the key %q on node1. "Keys" shows that node2 and node3 lack it.
+Copy it to them under "Keys", "Synchronization".
+`, StoryLabel)
+	}
+}
+
+// printHealth prints the alerts of the first node, if it still has any once the nodes have had a moment to report.
+func (c *Cluster) printHealth(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	first, alerts := c.Nodes[0], ""
+	err := first.Await(ctx, "there is no alert", func() (bool, error) {
+		status, err := first.api.status(ctx)
+		if err != nil {
+			return false, err
+		}
+		alerts = ""
+		for _, p := range status.Problems {
+			alerts += "    " + p.Text + "\n"
+		}
+		return alerts == "", nil
+	})
+	switch {
+	case alerts != "":
+		fmt.Fprintf(c.opts.Out, "\nThe cluster has alerts:\n\n%s", alerts)
+	case err != nil:
+		fmt.Fprintf(c.opts.Out, "\nThe state of the cluster is not known: %v\n", err)
+	default:
+		fmt.Fprint(c.opts.Out, "\nThe cluster has no alerts.\n")
+	}
+}
+
+func (c *Cluster) printSuggestions() {
+	fmt.Fprintf(c.opts.Out, `
+Three things to try:
+
+1. Open "Keys", create a key on node1 with another program, and watch it reach the other nodes:
+
+%[1]s
+
+2. Open "Overview", pause node3, and see what the console says. Then let it continue:
+
+    kill -STOP %[2]d
+    kill -CONT %[2]d
+
+3. Destroy the key %[3]q on its page. Then get it back under "Backups", "Restore":
+
+    recovery code  %[4]s
+
+Backups go to an SFTP server in the demo, which stands in for another machine and is configured as one.
+Its files are in %[5]s. The authentication code of the slot %[6]q is %[7]s.
+`, c.keyCommand(), c.Nodes[NodeCount-1].daemon.Process.Pid, SigningLabel, c.saved.RecoveryCode, filepath.Join(c.opts.Dir, backupDir), ManualSlot, c.saved.PIN)
+}
+
+// keyCommand returns an indented command that creates a key on the first node.
+func (c *Cluster) keyCommand() string {
+	m := c.Nodes[0].Config.Modules[0]
+	return fmt.Sprintf(`    SOFTHSM2_CONF=%s \
+    pkcs11-tool --module %s --token-label %s --login --pin %s \
+        --keypairgen --key-type EC:prime256v1 --extractable --label my-key --id 02`, m.Env["SOFTHSM2_CONF"], m.Path, ManualSlot, c.saved.PIN)
+}
