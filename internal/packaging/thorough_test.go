@@ -148,8 +148,10 @@ func runDemo(t *testing.T, program string) demoNode {
 	}) {
 		t.Errorf("the example keys are not on every node:\n%s", status)
 	}
-	page := run(t, "/", "curl", "--silent", "--show-error", "--fail", "--noproxy", "*", "--cacert", ready.CAFile, first.WebConf+"/login")
-	contains(t, strings.ToLower(page), "password")
+	for path, want := range map[string]string{"/login": "password", "/guides/backups": "recovery code"} {
+		page := run(t, "/", "curl", "--silent", "--show-error", "--fail", "--noproxy", "*", "--cacert", ready.CAFile, first.WebConf+path)
+		contains(t, strings.ToLower(page), want)
+	}
 	return first.demoNode
 }
 
