@@ -10,12 +10,7 @@ func (k KeyCoverage) Lacks() bool {
 	if k.Stays && len(k.Unverified) > 0 { // that never clears up, so it needs a decision like a gap
 		return true
 	}
-	for _, p := range k.Nodes {
-		if p.Gap() {
-			return true
-		}
-	}
-	return false
+	return k.has(gapSet)
 }
 
 // Stuck reports whether the key cannot travel to nodes that lack it, and nobody has accepted that.

@@ -66,7 +66,8 @@ type KeyCoverage struct {
 	first   likeness  // of them
 	unlike  bool      // not all have the same names and objects, or these need a closer look
 
-	obstacle string
+	obstacle  string
+	presences presenceSet // of Nodes, if a Cache has made the key
 }
 
 // A likeness is equal for copies with the same names and objects.
@@ -107,17 +108,10 @@ func (k KeyCoverage) TokenWords(nodes []string) string {
 }
 
 // Complete reports whether every node has the key that is to have it.
-func (k KeyCoverage) Complete() bool {
-	for _, p := range k.Nodes {
-		if p != Present && p != LeftOut {
-			return false
-		}
-	}
-	return true
-}
+func (k KeyCoverage) Complete() bool { return !k.has(^completeSet) }
 
 // Of is a pure function of the replicated state, of which nodes answer, and of the time, by which packages
-// expire. Its cost is linear in keys times nodes.
+// expire. Its cost is linear in keys times nodes; a Cache is faster for those who ask again and again.
 func Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) []KeyCoverage {
 	answers := map[string]acts.Seen{}
 	for name := range s.Nodes {
@@ -128,7 +122,7 @@ func Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) []KeyCover
 		list = append(list, slotCoverage(s, slot, answers, now)...)
 	}
 	slices.SortFunc(list, func(a, b KeyCoverage) int {
-		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.ID, b.Key.ID), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
+		return cmp.Or(cmp.Compare(a.Slot, b.Slot), compareNames(&a.Key, &b.Key))
 	})
 	return list
 }
@@ -239,28 +233,15 @@ func (k *KeyCoverage) add(node string, h cluster.Held) {
 
 // fill says of each node whether it has the key, and if not why and since when.
 func (c *comparison) fill(k *KeyCoverage) {
-	k.Device = c.slot.Sync.Mode == cluster.ByDevice
 	c.countCopies(k)
 	k.Hidden = c.hidden()
-	k.Same = c.groups
 	k.Deletion = DeletionOf(c.state, c.slot.Label, k.Key.Fingerprint)
 	k.obstacle = obstacleOf(k, c.held)
-	k.Stays = !k.Device && lasts(k.obstacle)
-	if a, accepted := c.state.Acceptance(c.slot.Label, k.Key.Fingerprint); accepted {
-		k.Accepted = &a
-	}
+	c.describe(k)
 	k.Nodes = make(map[string]Presence, len(c.state.Nodes))
 	faulty := c.compareCopies(k)
 	for node := range c.state.Nodes {
-		p, why := c.presence(k, node)
-		if f, found := faulty[node]; found && p == Present {
-			p, why = c.incomplete(k, node, f)
-		}
-		if w, ok := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; ok && (p == Missing || p == Incomplete) {
-			if k.note(w); p == Missing {
-				why = w.Words(c.now)
-			}
-		}
+		p, why := c.judge(k, node, faulty)
 		k.Nodes[node] = p
 		if p == Present {
 			continue
@@ -273,6 +254,32 @@ func (c *comparison) fill(k *KeyCoverage) {
 			k.Lacking[node] = since
 		}
 	}
+}
+
+// describe adds what follows from the slot and from the key's obstacle.
+func (c *comparison) describe(k *KeyCoverage) {
+	k.Device, k.Same = c.slot.Sync.Mode == cluster.ByDevice, c.groups
+	k.Stays = !k.Device && lasts(k.obstacle)
+	if a, accepted := c.state.Acceptance(c.slot.Label, k.Key.Fingerprint); accepted {
+		k.Accepted = new(a)
+	}
+}
+
+// judge returns the presence of a key on a node with its reason, and notes its way there.
+func (c *comparison) judge(k *KeyCoverage, node string, faulty map[string]faults) (Presence, string) {
+	p, why := c.presence(k, node)
+	if f, found := faulty[node]; found && p == Present {
+		p, why = c.incomplete(k, node, f)
+	}
+	if p != Missing && p != Incomplete {
+		return p, why
+	}
+	if w, ok := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; ok {
+		if k.note(w); p == Missing {
+			why = w.Words(c.now)
+		}
+	}
+	return p, why
 }
 
 // repeatedly is the number of failed packages from which a key is a problem of its own.
@@ -292,15 +299,29 @@ func (k *KeyCoverage) note(w Way) {
 	k.Failures[w.Node] = cmp.Or(w.Failure, "no reason is known")
 }
 
+// outage returns since when a node is offline or its slot is closed, if that is the cause of p.
+func (c *comparison) outage(node string, p Presence) (since time.Time, known bool) {
+	switch p {
+	case Unknown:
+		if seen := c.answers[node]; !seen.Answers {
+			return seen.Last, true
+		}
+	case SlotDown:
+		seat, ok := c.slot.Seats[node]
+		return seat.Since, ok
+	}
+	return time.Time{}, false
+}
+
 // since is from when on a node lacks a key, or cannot tell whether it has it; zero when that is not known.
 func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
+	if since, known := c.outage(node, p); known {
+		return since
+	}
 	seat, ok := c.slot.Seats[node]
-	seen := c.answers[node]
 	other := c.same.Holder(c.held, node, k.Key.Fingerprint)
 	gone, removed := c.same.removed(c.held, node, k.Key.Fingerprint)
 	switch {
-	case p == Unknown && !seen.Answers:
-		return seen.Last
 	case p == Incomplete:
 		var changed time.Time
 		for _, holder := range k.Holders {
@@ -311,7 +332,7 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 		return gone.At
 	case other != "" && (p == Missing || p == Unknown && seat.State == cluster.Active):
 		return c.held[other].Keys[k.Key.Fingerprint].Since
-	case ok && (p == Unknown || p == SlotDown):
+	case ok && p == Unknown:
 		return seat.Since
 	case k.Since.Before(c.state.Nodes[node].Joined):
 		return c.state.Nodes[node].Joined
@@ -356,11 +377,8 @@ func (s Summary) Open() int { return s.Gaps - s.Stuck }
 func Summarize(list []KeyCoverage) Summary {
 	s := Summary{Keys: len(list), Alone: []string{}}
 	for _, k := range list {
-		gap, unknown := k.Lacks(), false
-		for _, p := range k.Nodes {
-			unknown = unknown || p == Unknown || p == SlotDown
-		}
-		if k.Incomplete() {
+		gap, unknown, incomplete := k.Lacks(), k.has(unknownSet), k.Incomplete()
+		if incomplete {
 			s.Incomplete++
 		}
 		switch {
@@ -373,7 +391,7 @@ func Summarize(list []KeyCoverage) Summary {
 			}
 		case unknown:
 			s.Unknown++
-		case !k.Incomplete():
+		case !incomplete:
 			s.Everywhere++
 		}
 		if !k.Leaves() {

@@ -14,14 +14,7 @@ import (
 // and does not count.
 
 // Incomplete reports whether some node has the key without its current names or objects.
-func (k KeyCoverage) Incomplete() bool {
-	for _, p := range k.Nodes {
-		if p == Incomplete {
-			return true
-		}
-	}
-	return false
-}
+func (k KeyCoverage) Incomplete() bool { return k.has(incompleteSet) }
 
 // DeletedWords says which objects of the key were deleted on a node.
 func (k KeyCoverage) DeletedWords(node string) string {

@@ -19,3 +19,15 @@ func KeyNames(held map[string]cluster.Inventory) map[string]KeyName {
 	}
 	return names
 }
+
+// NameOf is KeyNames for one key.
+func NameOf(held map[string]cluster.Inventory, fp string) (name KeyName) {
+	from := ""
+	for node, inv := range held {
+		h, has := inv.Keys[fp]
+		if longer := len(h.Type) - len(name.Type); has && (from == "" || longer > 0 || longer == 0 && node < from) {
+			name, from = KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}, node
+		}
+	}
+	return name
+}

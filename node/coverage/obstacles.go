@@ -76,6 +76,9 @@ var obstacles = map[string]obstacleText{
 
 // readObstacle tells the code and the value of an obstacle; the code is empty for a sentence that is not known.
 func readObstacle(s string) (code, value string) {
+	if s == "" {
+		return "", ""
+	}
 	code, value, _ = strings.Cut(s, ": ")
 	if _, known := obstacles[code]; known {
 		return code, value

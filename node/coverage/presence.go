@@ -12,11 +12,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// presence says whether a node has a key and, when it is not so, why and what to do.
-func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
+// unavailable says why a node cannot show any key of the slot now. The presence is empty if it can.
+func (c *comparison) unavailable(node string, has bool) (Presence, string) {
 	seat, ok := c.slot.Seats[node]
-	inv := c.held[node]
-	_, has := inv.Keys[k.Key.Fingerprint]
 	was := "it did not have the key when it was last seen"
 	if has {
 		was = "it had the key when it was last seen"
@@ -28,8 +26,18 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 		return Unknown, fmt.Sprintf("%s is offline; %s", node, was)
 	case seat.State != cluster.Active:
 		return SlotDown, fmt.Sprintf("the slot is closed on %s: %s; %s", node, cmp.Or(seat.Reason, string(seat.State)), was)
-	case inv.Reported.IsZero():
+	case c.held[node].Reported.IsZero():
 		return Unknown, fmt.Sprintf("%s has not listed its keys yet", node)
+	}
+	return "", ""
+}
+
+// presence says whether a node has a key and, when it is not so, why and what to do.
+func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
+	_, has := c.held[node].Keys[k.Key.Fingerprint]
+	switch p, why := c.unavailable(node, has); {
+	case p != "":
+		return p, why
 	case slices.Contains(k.Unverified, node):
 		return Unknown, c.unverified(k, node)
 	case has:
@@ -61,7 +69,7 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	if k.Device {
 		return Missing, notCopied(node)
 	}
-	switch obstacle := obstacleOf(k, c.held); {
+	switch obstacle := k.obstacle; {
 	case ObstacleCode(obstacle) == ObstacleExtractable:
 		return NotExtractable, ObstacleWords(obstacle)
 	case obstacle != "":

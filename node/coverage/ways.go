@@ -347,9 +347,18 @@ func (w *wayfinder) trustsAll(to string) bool {
 }
 
 func (w *wayfinder) bySince(fp string, nodes []string) {
-	slices.SortStableFunc(nodes, func(a, b string) int {
-		return w.held[a].Keys[fp].Since.Compare(w.held[b].Keys[fp].Since)
-	})
+	type holder struct {
+		node  string
+		since time.Time
+	}
+	holders := make([]holder, len(nodes))
+	for i, node := range nodes {
+		holders[i] = holder{node, w.held[node].Keys[fp].Since}
+	}
+	slices.SortStableFunc(holders, func(a, b holder) int { return a.since.Compare(b.since) })
+	for i, h := range holders {
+		nodes[i] = h.node
+	}
 }
 
 // Words say what becomes of the key, for people.

@@ -1,0 +1,206 @@
+package coverage
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unique"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keytable"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// Most keys are alike on all nodes that hold them, and most have the same holders. What those nodes and the unavailable ones say is
+// then the same for all of these keys, so a Cache finds it once, and the keys share their maps.
+
+// stocked is what the copies of a key show by themselves.
+type stocked struct {
+	KeyCoverage                       // as add leaves it, with its obstacle and without Holders
+	holders     unique.Handle[string] // their names, with a zero byte between them
+	identified  bool                  // on all of them
+}
+
+func stock(_ string, copies []keytable.Copy) stocked {
+	s, blocked := stocked{identified: true}, true
+	s.Holders = make([]string, 0, len(copies))
+	for i := range copies {
+		c := &copies[i]
+		s.add(c.Node, c.Held)
+		s.identified, blocked = s.identified && c.Identified(), blocked && c.Obstacle != ""
+	}
+	if blocked {
+		s.obstacle = copies[len(copies)-1].Obstacle
+	}
+	s.holders, s.Holders = unique.Make(strings.Join(s.Holders, "\x00")), nil
+	return s
+}
+
+func compareStocked(a, b *stocked) int { return compareNames(&a.Key, &b.Key) }
+
+func compareNames(a, b *KeyName) int {
+	if order := strings.Compare(a.Label, b.Label); order != 0 {
+		return order
+	}
+	return cmp.Or(strings.Compare(a.ID, b.ID), strings.Compare(a.Fingerprint, b.Fingerprint))
+}
+
+// compare is slotCoverage for a Cache.
+func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
+	c := compareSlot(s.from.state, s.from.slot, answers, nil, now)
+	rows, deleted, hidden := s.stock.Rows(c.held), deletedKeys(c.held), c.hidden()
+	if s.census != nil {
+		s.census.take(c.slot, c.held) // or it would keep old inventories in memory
+	}
+	s.list, s.made, s.until = make([]KeyCoverage, len(rows)), now, time.Time{}
+	patterns, renamed := map[unique.Handle[string]]*pattern{}, false
+	for i, row := range rows {
+		p := patterns[row.holders]
+		if p == nil {
+			p = c.pattern(strings.Split(row.holders.Value(), "\x00"))
+			patterns[row.holders] = p
+		}
+		k := &s.list[i]
+		*k = row.KeyCoverage
+		k.Slot, k.Holders = c.slot.Label, p.holders
+		usual := !k.unlike && row.identified && !deleted[k.Key.Fingerprint]
+		if s.until.IsZero() && (!usual || p.lacking) {
+			s.prepare(&c)
+		}
+		if usual {
+			k.Alone, k.Hidden = p.alone, hidden
+			c.describe(k)
+			p.fill(&c, k)
+			continue
+		}
+		c.fill(k)
+		k.presences, renamed = presencesOf(k.Nodes), renamed || k.Key != row.Key
+	}
+	if renamed {
+		slices.SortFunc(s.list, func(a, b KeyCoverage) int { return compareNames(&a.Key, &b.Key) })
+	}
+	s.summary = Summarize(s.list)
+}
+
+// prepare finds what is needed only for keys that are missing or differ somewhere: their conflicts, their ways, and how
+// long the result holds.
+func (s *cachedSlot) prepare(c *comparison) {
+	if s.census == nil {
+		s.census = NewCensus()
+		s.census.take(c.slot, c.held)
+	}
+	c.names = s.census.names()
+	c.travel(s.census)
+	s.until = c.now.Add(CacheAge)
+	for _, inv := range c.held {
+		for _, due := range inv.Bared { // from then on, the certificates on the other nodes are outdated
+			if due.After(c.now) && due.Before(s.until) {
+				s.until = due
+			}
+		}
+	}
+}
+
+// deletedKeys returns the fingerprints of the keys that may have a Deletion.
+func deletedKeys(held map[string]cluster.Inventory) map[string]bool {
+	deleted := map[string]bool{}
+	for _, inv := range held {
+		for fp, gone := range inv.Gone {
+			if !gone.Due.IsZero() {
+				deleted[fp] = true
+			}
+		}
+		for fp := range inv.Baring {
+			deleted[fp] = true
+		}
+		for fp := range inv.Bared {
+			deleted[fp] = true
+		}
+	}
+	return deleted
+}
+
+// A pattern fills in the nodes of keys that are identified and alike on the same holders.
+type pattern struct {
+	holders []string
+	alone   bool
+	lacking bool // an available node lacks the keys
+
+	cells []cell // the nodes where the keys are not present, as they are for the previous key
+
+	// The previous key's results. A map is replaced when the next key needs another, and never changed.
+	nodes     map[string]Presence
+	presences presenceSet
+	reasons   map[string]string
+	since     map[string]time.Time
+}
+
+// A cell is a key on a node where it is not present.
+type cell struct {
+	node     string
+	presence Presence
+	why      string
+	since    time.Time
+
+	available bool // presence and why depend on the key
+	dated     bool // since depends on the key
+}
+
+func (c *comparison) pattern(holders []string) *pattern {
+	p := &pattern{holders: holders, alone: c.same.One(holders) && len(c.state.Nodes) > 1, nodes: make(map[string]Presence, len(c.state.Nodes))}
+	for node := range c.state.Nodes {
+		_, has := slices.BinarySearch(holders, node)
+		presence, why := c.unavailable(node, has)
+		if presence == "" && has {
+			p.nodes[node] = Present
+			continue
+		}
+		since, known := c.outage(node, presence)
+		p.cells = append(p.cells, cell{node: node, presence: presence, why: why, since: since, available: presence == "", dated: !known})
+		p.nodes[node], p.lacking = presence, p.lacking || presence == ""
+	}
+	p.presences = presencesOf(p.nodes)
+	return p
+}
+
+// fill is the loop of comparison.fill, for the nodes that can differ from key to key.
+func (p *pattern) fill(c *comparison, k *KeyCoverage) {
+	first := p.reasons == nil && len(p.cells) > 0
+	newNodes, newReasons, newSince := false, first, first
+	for i := range p.cells {
+		cell := &p.cells[i]
+		if cell.available {
+			presence, why := c.judge(k, cell.node, nil)
+			newNodes, newReasons = newNodes || presence != cell.presence, newReasons || why != cell.why
+			cell.presence, cell.why = presence, why
+		}
+		if cell.dated {
+			since := c.since(k, cell.node, cell.presence)
+			newSince, cell.since = newSince || since != cell.since, since
+		}
+	}
+	if newNodes {
+		p.nodes = maps.Clone(p.nodes)
+		for _, cell := range p.cells {
+			p.nodes[cell.node] = cell.presence
+		}
+		p.presences = presencesOf(p.nodes)
+	}
+	if newReasons {
+		p.reasons = make(map[string]string, len(p.cells))
+		for _, cell := range p.cells {
+			p.reasons[cell.node] = cell.why
+		}
+	}
+	if newSince {
+		p.since = make(map[string]time.Time, len(p.cells))
+		for _, cell := range p.cells {
+			if !cell.since.IsZero() {
+				p.since[cell.node] = cell.since
+			}
+		}
+	}
+	k.Nodes, k.presences, k.Reasons, k.Lacking = p.nodes, p.presences, p.reasons, p.since
+}

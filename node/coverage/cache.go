@@ -1,0 +1,146 @@
+package coverage
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keytable"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// CacheAge is how long a Cache keeps what may change with the time alone, such as a package that expires. A key that stops
+// being present at a certain time is compared again at that time.
+const CacheAge = 10 * time.Second
+
+// A Cache gives the results of Of and Summarize for one state after another. It compares only the slots whose inputs have changed,
+// and reads only the keys that have. The zero Cache is ready to use. It is not safe for concurrent use, but its results are.
+type Cache struct {
+	slots   map[string]*cachedSlot
+	list    []KeyCoverage
+	summary Summary
+	turn    uint64
+}
+
+type cachedSlot struct {
+	stock  *keytable.Table[stocked]
+	census *Census // nil until a key was not alike on all nodes
+
+	from    inputs
+	made    time.Time
+	until   time.Time // zero if the result does not depend on the time
+	list    []KeyCoverage
+	summary Summary
+}
+
+// inputs are all that the coverage of a slot depends on, besides the time.
+type inputs struct {
+	state    *cluster.State // for its members, trust, acceptances and destructions
+	slot     cluster.Slot
+	held     map[string]cluster.Inventory
+	packages map[string]cluster.Package // of the slot
+	offline  map[string]time.Time       // by node: when it last answered
+}
+
+func (a inputs) same(b inputs) bool {
+	if b.state == nil || !maps.EqualFunc(a.offline, b.offline, time.Time.Equal) {
+		return false
+	}
+	s, t := a.state, b.state
+	return s == t || keytable.Shared(a.held, b.held) && keytable.Shared(s.Nodes, t.Nodes) && keytable.Shared(s.Trust, t.Trust) &&
+		keytable.Shared(s.Accepted, t.Accepted) && keytable.Shared(s.Destroyed, t.Destroyed) && reflect.DeepEqual(a.slot, b.slot) &&
+		(keytable.Shared(s.Packages, t.Packages) || reflect.DeepEqual(a.packages, b.packages))
+}
+
+// Of returns the coverage and its summary. Callers must change nothing in them: they are shared with other callers, and keys share
+// their maps. turn grows whenever the coverage looks different, from a number that differs after each start.
+func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) (list []KeyCoverage, summary Summary, turn uint64) {
+	answers, offline := map[string]acts.Seen{}, map[string]time.Time{}
+	for name := range s.Nodes {
+		if answers[name] = seen(name); !answers[name].Answers {
+			offline[name] = answers[name].Last
+		}
+	}
+	packages := packagesBySlot(s)
+	if c.slots == nil {
+		c.slots, c.turn = map[string]*cachedSlot{}, uint64(now.UnixMilli())
+	}
+	before := len(c.slots)
+	maps.DeleteFunc(c.slots, func(label string, _ *cachedSlot) bool { _, exists := s.Slots[label]; return !exists })
+	outdated := c.list == nil || len(c.slots) < before
+	differs := len(c.slots) < before
+	for label, slot := range s.Slots {
+		cached := c.slots[label]
+		if cached == nil {
+			cached = &cachedSlot{stock: keytable.New(stock, compareStocked)}
+			c.slots[label] = cached
+		}
+		from := inputs{s, slot, s.Keys[label], packages[label], offline}
+		current := from.same(cached.from) && (cached.until.IsZero() || !now.Before(cached.made) && now.Before(cached.until))
+		cached.from = from // in any case, so that no earlier state stays in memory
+		if !current {
+			old := cached.list
+			cached.compare(answers, now)
+			outdated, differs = true, differs || !looksSame(old, cached.list)
+		}
+	}
+	if outdated {
+		c.join()
+	}
+	if differs {
+		c.turn++
+	}
+	return c.list, c.summary, c.turn
+}
+
+func packagesBySlot(s *cluster.State) map[string]map[string]cluster.Package {
+	bySlot := map[string]map[string]cluster.Package{}
+	for id, p := range s.Packages {
+		if bySlot[p.Slot] == nil {
+			bySlot[p.Slot] = map[string]cluster.Package{}
+		}
+		bySlot[p.Slot][id] = p
+	}
+	return bySlot
+}
+
+// join puts the slots together in a new list, because readers may still have the old one.
+func (c *Cache) join() {
+	c.summary = Summary{Alone: []string{}}
+	labels := slices.Sorted(maps.Keys(c.slots))
+	for _, label := range labels {
+		c.summary.add(c.slots[label].summary)
+	}
+	c.list = make([]KeyCoverage, 0, c.summary.Keys)
+	for _, label := range labels {
+		slot, start := c.slots[label], len(c.list)
+		c.list = append(c.list, slot.list...)
+		slot.list = c.list[start:]
+	}
+}
+
+func (s *Summary) add(more Summary) {
+	s.Keys += more.Keys
+	s.Everywhere += more.Everywhere
+	s.Gaps += more.Gaps
+	s.Stuck += more.Stuck
+	s.Accepted += more.Accepted
+	s.Incomplete += more.Incomplete
+	s.Unknown += more.Unknown
+	s.Alone = append(s.Alone, more.Alone...)
+}
+
+// looksSame reports whether pages would show the same.
+func looksSame(a, b []KeyCoverage) bool {
+	var p, q KeyCoverage // the previous pair, whose maps are equal
+	return slices.EqualFunc(a, b, func(x, y KeyCoverage) bool {
+		same := x.Key == y.Key && x.Certs == y.Certs && x.Differ == y.Differ && x.Stuck() == y.Stuck() && (x.Accepted == nil) == (y.Accepted == nil) &&
+			(keytable.Shared(x.Nodes, p.Nodes) && keytable.Shared(y.Nodes, q.Nodes) || maps.Equal(x.Nodes, y.Nodes)) &&
+			(keytable.Shared(x.Reasons, p.Reasons) && keytable.Shared(y.Reasons, q.Reasons) || maps.Equal(x.Reasons, y.Reasons)) &&
+			maps.Equal(x.Ways, y.Ways) && maps.EqualFunc(x.Deleted, y.Deleted, slices.Equal)
+		p, q = x, y
+		return same
+	})
+}
