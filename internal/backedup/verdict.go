@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keytable"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -151,29 +152,17 @@ func With(s *cluster.State, keys []Key) Coverage {
 }
 
 // OfKeys judges all keys.
-func OfKeys(s *cluster.State) (keys []Key) {
-	for slot := range inOrder(s.Keys) {
-		keys = append(keys, OfSlot(s, slot)...)
-	}
-	return keys
-}
+func OfKeys(s *cluster.State) []Key { return new(Cache).OfKeys(s) }
 
 // OfSlot judges the keys of a slot.
-func OfSlot(s *cluster.State, slot string) (keys []Key) {
-	j := newJudge(s, slot)
-	for fp := range fingerprints(s, slot) {
-		if _, destroyed := s.Destruction(slot, fp); !destroyed {
-			keys = append(keys, j.key(fp))
-		}
-	}
-	slices.SortFunc(keys, func(a, b Key) int {
-		return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
-	})
-	return keys
+func OfSlot(s *cluster.State, slot string) []Key {
+	return newJudge(s, slot).appendKeys(nil, newTable().Rows(s.Keys[slot]))
 }
 
 // OfKey judges one key.
-func OfKey(s *cluster.State, slot, fingerprint string) Key { return newJudge(s, slot).key(fingerprint) }
+func OfKey(s *cluster.State, slot, fingerprint string) Key {
+	return newJudge(s, slot).key(fingerprint)
+}
 
 // A judge has what the keys of a slot share.
 type judge struct {
@@ -204,12 +193,30 @@ func newJudge(s *cluster.State, slot string) judge {
 	return j
 }
 
+// appendKeys appends the verdicts on keys that are not being destroyed.
+func (j judge) appendKeys(keys []Key, subjects []*subject) []Key {
+	for _, s := range subjects {
+		if _, destroyed := j.s.Destruction(j.slot, s.fingerprint); !destroyed {
+			keys = append(keys, j.verdict(s))
+		}
+	}
+	return keys
+}
+
 func (j judge) key(fp string) Key {
-	latest, current := j.copies(fp)
-	k, id := Key{Slot: j.slot, Fingerprint: fp, Label: latest.Label, ID: latest.ID, Status: Missing}, idOf(fp)
-	for _, f := range j.files {
-		e, found := Keys(f.Keys).find(id)
-		if status := rank(slices.Contains(current, e), f.Local); found && better(k.Status, status) != k.Status {
+	return j.verdict(new(subjectOf(fp, keytable.AppendCopies(nil, j.s.Keys[j.slot], j.holders, fp))))
+}
+
+func (j judge) verdict(s *subject) Key {
+	fp := s.fingerprint
+	k := Key{Slot: j.slot, Fingerprint: fp, Label: s.label, ID: s.id, Status: Missing}
+	for i := range j.files {
+		f := &j.files[i]
+		if f.Local && k.Status == Local { // it cannot be better
+			continue
+		}
+		e, found := Keys(f.Keys).find(s.mark)
+		if status := rank(slices.Contains(s.current, e), f.Local); found && better(k.Status, status) != k.Status {
 			k.Status, k.Backup = status, File{f.node, f.Target, f.File, f.ID, f.Created, f.Local}
 		}
 		if k.Status == Good {
@@ -226,21 +233,6 @@ func (j judge) key(fp string) Key {
 		k.Cause, k.Since = j.cause(fp)
 	}
 	return k
-}
-
-// copies returns the copy of a key that was changed last, and the editions of all copies that are like it.
-func (j judge) copies(fp string) (latest cluster.Held, current []edition) {
-	for _, node := range j.holders {
-		if h, has := j.s.Keys[j.slot][node].Keys[fp]; has && (latest.Fingerprint == "" || h.StoredSince.After(latest.StoredSince)) {
-			latest = h
-		}
-	}
-	for _, node := range j.holders {
-		if h, has := j.s.Keys[j.slot][node].Keys[fp]; has && (h.Stored == latest.Stored || h.StoredSince.Equal(latest.StoredSince)) {
-			current = append(current, editionOf(h))
-		}
-	}
-	return latest, current
 }
 
 // cause returns the cause that is easiest to remove, of those on the nodes that hold a key.
