@@ -100,10 +100,7 @@ type Key struct {
 
 // Look is escrow as this node knows it.
 func Look(s *cluster.State) View {
-	v := View{Default: s.Escrow.Default, Masters: []Master{}, Keys: []Key{}}
-	for fp, m := range s.Escrow.Masters {
-		v.Masters = append(v.Masters, Master{fp, m.Label, m.Slot, m.Active, len(s.Escrow.Needing(fp)), Holders(s, m.Slot, fp), m.Created, m.By})
-	}
+	v := View{Default: s.Escrow.Default, Masters: masters(s), Keys: []Key{}}
 	for fp, k := range s.Escrow.Keys {
 		nodes := []string{}
 		for _, slot := range slices.Sorted(maps.Keys(s.Keys)) {
@@ -112,13 +109,21 @@ func Look(s *cluster.State) View {
 		slices.Sort(nodes)
 		v.Keys = append(v.Keys, Key{fp, k.Label, k.Type, k.Slot, k.Time, k.By, s.Escrow.Masters[k.Master].Label, k.SHA256, slices.Compact(nodes), k.Node, coverage.EscrowCopyOf(s, fp)})
 	}
-	slices.SortFunc(v.Masters, func(a, b Master) int {
-		return cmp.Or(strings.Compare(a.Slot, b.Slot), a.Created.Compare(b.Created), strings.Compare(a.Fingerprint, b.Fingerprint))
-	})
 	slices.SortFunc(v.Keys, func(a, b Key) int {
 		return cmp.Or(strings.Compare(a.Label, b.Label), strings.Compare(a.Fingerprint, b.Fingerprint))
 	})
 	return v
+}
+
+func masters(s *cluster.State) []Master {
+	list := []Master{}
+	for fp, m := range s.Escrow.Masters {
+		list = append(list, Master{fp, m.Label, m.Slot, m.Active, len(s.Escrow.Needing(fp)), Holders(s, m.Slot, fp), m.Created, m.By})
+	}
+	slices.SortFunc(list, func(a, b Master) int {
+		return cmp.Or(strings.Compare(a.Slot, b.Slot), a.Created.Compare(b.Created), strings.Compare(a.Fingerprint, b.Fingerprint))
+	})
+	return list
 }
 
 // Holders are the nodes that have a key in a slot. A match by name does not count.
@@ -135,7 +140,7 @@ func Holders(s *cluster.State, slot, fingerprint string) []string {
 
 // Lost are the master escrow keys that keys in escrow need and that no node has any more.
 func Lost(s *cluster.State) (list []Master) {
-	for _, m := range Look(s).Masters {
+	for _, m := range masters(s) {
 		if m.Keys > 0 && len(m.Nodes) == 0 {
 			list = append(list, m)
 		}
