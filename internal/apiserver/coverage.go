@@ -52,7 +52,8 @@ func listKeys(c *call, q api.ListKeysRequest) ([]coverage.KeyCoverage, error) {
 			c.cfg.Log.Warn("the keys of a slot cannot be listed", "slot", s.Label, "error", err)
 		}
 	}
-	return paginate(c, q.Page, filter.Of(c.m.Keys.Coverage()), func(k coverage.KeyCoverage) string { return k.Key.Fingerprint + k.Slot })
+	list, _, _ := c.cfg.Situation.Coverage(c.m)
+	return paginate(c, q.Page, filter.Of(list), func(k coverage.KeyCoverage) string { return k.Key.Fingerprint + k.Slot })
 }
 
 func listKeylessCertificates(c *call, q api.ListKeylessCertificatesRequest) ([]keysync.KeylessCertificate, error) {
@@ -102,7 +103,8 @@ func (c *call) decideKey(key api.KeyRef, decide func(fingerprint string) error) 
 	if err := decide(fp); err != nil {
 		return nil, err
 	}
-	for _, k := range c.m.Keys.Coverage() {
+	list, _, _ := c.cfg.Situation.Coverage(c.m)
+	for _, k := range list {
 		if k.Slot == key.Slot && k.Key.Fingerprint == fp {
 			return &k, nil
 		}

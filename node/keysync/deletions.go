@@ -171,7 +171,6 @@ func deletions(s *cluster.State, label string) []WaitingKey {
 		return nil
 	}
 	found := map[string]*WaitingKey{}
-	var names map[string]coverage.KeyName
 	for _, inv := range s.Keys[label] {
 		for _, fp := range slices.AppendSeq(slices.Collect(maps.Keys(inv.Gone)), maps.Keys(inv.Bared)) {
 			if found[fp] != nil {
@@ -181,10 +180,7 @@ func deletions(s *cluster.State, label string) []WaitingKey {
 			if d == nil {
 				continue
 			}
-			if names == nil {
-				names = coverage.KeyNames(s.Keys[label])
-			}
-			found[fp] = &WaitingKey{Key: names[fp], Nodes: []string{d.Node}, From: d.On, At: map[string]time.Time{d.Node: d.At}, Reason: d.String(), Deletion: d}
+			found[fp] = &WaitingKey{Key: coverage.NameOf(s.Keys[label], fp), Nodes: []string{d.Node}, From: d.On, At: map[string]time.Time{d.Node: d.At}, Reason: d.String(), Deletion: d}
 			if !d.Certs {
 				found[fp].BackedUp = backedup.FallbackOf(s, label, fp)
 			}

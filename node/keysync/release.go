@@ -50,9 +50,19 @@ type WaitingKey struct {
 // Waiting lists the slots of which keys wait for a person, by label.
 func (y *Decisions) Waiting() []Waiting { return waitingKeys(y.h.State(), y.h.Now()) }
 
-// waitingKeys is a pure function of the replicated state. It looks only at slots where something can wait.
-func waitingKeys(s *cluster.State, now time.Time) []Waiting {
-	list := []Waiting{}
+// waitingKeys is a pure function of the replicated state.
+func waitingKeys(s *cluster.State, now time.Time) []Waiting { return new(WaitingCache).Of(s, now) }
+
+// A WaitingCache finds the waiting keys of one state after another, and counts only the inventories that have changed. The zero
+// WaitingCache is ready to use. It is not safe for concurrent use.
+type WaitingCache struct {
+	counted map[string]*coverage.Census // by slot
+}
+
+// Of lists the slots of which keys wait for a person, by label. It looks only at slots where something can wait.
+func (c *WaitingCache) Of(s *cluster.State, now time.Time) []Waiting {
+	list, before := []Waiting{}, c.counted
+	c.counted = map[string]*coverage.Census{}
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		p := s.Slots[label].Sync
 		holds := p.Mode == cluster.OnApproval || p.ByItself() && p.Most > 0
@@ -62,19 +72,19 @@ func waitingKeys(s *cluster.State, now time.Time) []Waiting {
 		if !holds {
 			continue
 		}
-		if w := slotWaiting(s, label, now); len(w.Releases)+len(w.Removed)+len(w.Deletions) > 0 {
+		c.counted[label] = cmp.Or(before[label], coverage.NewCensus())
+		if w := slotWaiting(s, label, c.counted[label], now); len(w.Releases)+len(w.Removed)+len(w.Deletions) > 0 {
 			list = append(list, w)
 		}
 	}
 	return list
 }
 
-func slotWaiting(s *cluster.State, label string, now time.Time) Waiting {
+func slotWaiting(s *cluster.State, label string, census *coverage.Census, now time.Time) Waiting {
 	policy, held := s.Slots[label].Sync, s.Keys[label]
 	w := Waiting{Slot: label, Mode: cmp.Or(policy.Mode, cluster.ByHand), Releases: []WaitingKey{}, Removed: []WaitingKey{}}
 	releases, removed := map[string]*WaitingKey{}, map[string]*WaitingKey{}
-	var names map[string]coverage.KeyName
-	for _, way := range coverage.Ways(s, label, policy, now) {
+	for _, way := range census.Ways(s, label, policy, now) {
 		into := releases
 		switch way.State {
 		case coverage.WayReleases:
@@ -83,12 +93,9 @@ func slotWaiting(s *cluster.State, label string, now time.Time) Waiting {
 		default:
 			continue
 		}
-		if names == nil {
-			names = coverage.KeyNames(held)
-		}
 		k := into[way.Key]
 		if k == nil {
-			k = &WaitingKey{Key: names[way.Key], From: way.Senders, Reason: way.Reason}
+			k = &WaitingKey{Key: coverage.NameOf(held, way.Key), From: way.Senders, Reason: way.Reason}
 			into[way.Key] = k
 		}
 		k.Nodes = append(k.Nodes, way.Node)
@@ -162,7 +169,7 @@ func (y *Decisions) decide(c Choice, what string, of func(Waiting) []WaitingKey,
 	if _, ok := s.Slots[c.Slot]; !ok {
 		return Decided{}, noSlot(c.Slot)
 	}
-	chosen, err := c.chosen(of(slotWaiting(s, c.Slot, y.h.Now())), what)
+	chosen, err := c.chosen(of(slotWaiting(s, c.Slot, coverage.NewCensus(), y.h.Now())), what)
 	if err != nil {
 		return Decided{}, err
 	}

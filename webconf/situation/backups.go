@@ -1,9 +1,7 @@
 package situation
 
 import (
-	"reflect"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -118,28 +116,5 @@ func (v *Situation) BackedUp() backedup.Coverage {
 	if v.backedUp == nil {
 		return backedup.Of(v.State)
 	}
-	return v.backedUp.get(v.State)
-}
-
-// A backedUpCache keeps the verdicts on all keys while nothing has changed that they depend on.
-type backedUpCache struct {
-	mu    sync.Mutex
-	state *cluster.State
-	keys  []backedup.Key
-}
-
-func (c *backedUpCache) get(s *cluster.State) backedup.Coverage {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if old := c.state; old == nil || !sameKeys(s, old) || !sameMap(s.Backup.Keys, old.Backup.Keys) || !sameMap(s.Destroyed, old.Destroyed) ||
-		backedup.Opens(s) != backedup.Opens(old) || backedup.Possible(s) != backedup.Possible(old) {
-		c.keys = backedup.OfKeys(s)
-	}
-	c.state = s
-	return backedup.With(s, c.keys)
-}
-
-// sameMap reports whether two states share a map.
-func sameMap[V any](a, b map[string]V) bool {
-	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
+	return v.backedUp()
 }

@@ -1,14 +1,12 @@
 package situation
 
 import (
-	"crypto/x509"
 	"maps"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/internal/whocan"
@@ -68,30 +66,8 @@ type Situation struct {
 	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
 	Outlets []notify.Outlet           // the recipients of this node
 
-	backedUp *backedUpCache // nil: see BackedUp
-	keyless  bool           // see LookHere
-}
-
-// A Source gathers the situation of a node for one answer after the other, and keeps what takes long to find.
-type Source struct {
-	Console *webcert.Store // nil: the console has no certificate from files
-
-	coverage coverageCache
-	waiting  waitingCache
-	backedUp backedUpCache
-}
-
-// Coverage compares all keys, or returns the last comparison where nothing has changed. The number changes with it.
-func (s *Source) Coverage(m *node.Member) ([]coverage.KeyCoverage, coverage.Summary, uint64) {
-	return s.coverage.get(m)
-}
-
-// Look gathers the situation. It asks no HSM and no other node.
-func (s *Source) Look(m *node.Member) *Situation {
-	list, summary, turn := s.coverage.get(m)
-	v := s.LookHere(m)
-	v.Coverage, v.Summary, v.Turn, v.Waiting, v.keyless = list, summary, turn, s.waiting.get(m), false
-	return v
+	backedUp func() backedup.Coverage // nil: see BackedUp
+	keyless  bool                     // see LookHere
 }
 
 // LookHere is Look without the comparison of keys and backups, which takes long in a large cluster. It is enough for the problems
@@ -100,9 +76,9 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 	v := &Situation{
 		Now: time.Now(), Node: m.Name(), State: m.State(), Status: m.Cluster.Status(), Slots: m.Slots.Here(), Limits: m.Modules.KeyLimits(), Needs: m.Custody.Needs(),
 		Modules: m.Node().ModuleHealth(), Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(), Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
-		keyless: true, Failing: failingRecipients(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, IdentityEnds: map[string]time.Time{}, Unnamed: map[string]string{}, ClockLimit: m.Settings.ClockLimit(),
+		keyless: true, Failing: failingRecipients(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, ClockLimit: m.Settings.ClockLimit(),
 	}
-	v.backedUp = &s.backedUp
+	v.backedUp = s.backups.of(v.State)
 	if s.Console != nil {
 		v.Console = s.Console.Status()
 	}
@@ -128,15 +104,10 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 		v.CAs = append(v.CAs, m.Issuing.CAs(slot.Label)...)
 	}
 	v.OwnerEnds = m.Identity.Owner().NotAfter
-	for name, n := range v.State.Nodes {
+	for name := range v.State.Nodes {
 		v.Seen[name] = m.Peers.Seen(name)
-		if pic, err := x509.ParseCertificate(n.Identity); err == nil {
-			v.IdentityEnds[name] = pic.NotAfter
-		}
-		if host := node.Unnamed(n); host != "" {
-			v.Unnamed[name] = host
-		}
 	}
+	v.IdentityEnds, v.Unnamed = s.identities.of(v.State.Nodes)
 	if c, err := m.Identity.Certificate(); err == nil {
 		v.CertificateEnds = c.Leaf.NotAfter
 	}
@@ -196,57 +167,6 @@ func (v *Situation) Seats(name string) (active, total int) {
 	return active, total
 }
 
-// A coverageCache keeps the comparison of all keys for as long as nothing in it can have changed: with
-// many keys it takes longer than everything else on a page, and each page shows its count.
-type coverageCache struct {
-	mu      sync.Mutex
-	state   *cluster.State
-	answers string
-	made    time.Time
-	list    []coverage.KeyCoverage
-	summary coverage.Summary
-	turn    uint64 // counts how often the list has become another, from a number that differs after each start
-}
-
-func (c *coverageCache) get(m *node.Member) ([]coverage.KeyCoverage, coverage.Summary, uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	state := m.State() // before the comparison: what comes after it makes the next one
-	var answering []string
-	for name := range state.Nodes {
-		if m.Peers.Seen(name).Answers {
-			answering = append(answering, name)
-		}
-	}
-	slices.Sort(answering)
-	answers := strings.Join(answering, " ")
-	if c.state != nil && sameKeys(state, c.state) && answers == c.answers && time.Since(c.made) < coverageAge {
-		return c.list, c.summary, c.turn
-	}
-	list := m.Keys.Coverage()
-	if c.state == nil {
-		c.turn = uint64(time.Now().UnixMilli())
-	}
-	if !sameCoverage(list, c.list) {
-		c.turn++
-	}
-	c.list, c.state, c.answers, c.made, c.summary = list, state, answers, time.Now(), coverage.Summarize(list)
-	return c.list, c.summary, c.turn
-}
-
-// sameKeys tells whether two states share all that coverage is made of. A state is immutable and shares with the one
-// before what did not change, so it is enough that the maps are the same ones.
-func sameKeys(a, b *cluster.State) bool {
-	return a == b || sameMap(a.Nodes, b.Nodes) && sameMap(a.Trust, b.Trust) && sameMap(a.Slots, b.Slots) && sameMap(a.Keys, b.Keys) && sameMap(a.Packages, b.Packages) && sameMap(a.Accepted, b.Accepted)
-}
-
-// sameCoverage tells whether pages would show the same.
-func sameCoverage(a, b []coverage.KeyCoverage) bool {
-	return slices.EqualFunc(a, b, func(x, y coverage.KeyCoverage) bool {
-		return x.Slot == y.Slot && x.Key == y.Key && x.Certs == y.Certs && x.Differ == y.Differ && x.Stuck() == y.Stuck() && (x.Accepted == nil) == (y.Accepted == nil) && maps.Equal(x.Nodes, y.Nodes) && maps.Equal(x.Ways, y.Ways) && maps.Equal(x.Reasons, y.Reasons) && maps.EqualFunc(x.Deleted, y.Deleted, slices.Equal)
-	})
-}
-
 // Forecasts tells of each node what happens if it restarts now, this node first.
 func (v *Situation) Forecasts() []coverage.Forecast {
 	around := coverage.Surroundings{Seen: v.Seen, Voters: v.Status.Voters}
@@ -279,9 +199,6 @@ func (v *Situation) HealthMark(name string) words.Mark {
 }
 
 const (
-	// coverageAge is how long a comparison of all keys is good while nothing changes but the time.
-	coverageAge = 10 * time.Second
-
 	// certificateWarning is how long before the end of a certificate people are told. A node renews its
 	// TLS certificate 20 days before, so with 10 days left something is wrong.
 	certificateWarning = 10 * 24 * time.Hour

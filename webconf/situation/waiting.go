@@ -2,13 +2,9 @@ package situation
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -141,24 +137,3 @@ func (v *Situation) WaitingNow(label string) int {
 	}
 	return 0
 }
-
-// A waitingCache keeps what waits for as long as the state is the same, and not long: it is on every page, and what
-// a slot of 5,000 keys waits for takes some milliseconds to find.
-type waitingCache struct {
-	mu    sync.Mutex
-	state *cluster.State
-	at    time.Time
-	list  []keysync.Waiting
-}
-
-func (w *waitingCache) get(m *node.Member) []keysync.Waiting {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if state := m.State(); state != w.state || time.Since(w.at) > waitingAge {
-		w.state, w.at, w.list = state, time.Now(), m.Sync.Waiting()
-	}
-	return w.list
-}
-
-// waitingAge is how old it may be: packages expire without a change of the state.
-const waitingAge = 10 * time.Second

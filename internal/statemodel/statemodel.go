@@ -1,0 +1,120 @@
+// Package statemodel makes replicated states for tests and benchmarks, of sizes that real nodes on one machine cannot reach. A change
+// makes a new state that shares what has not changed, as a command does.
+package statemodel
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/reconcile"
+)
+
+// Node returns the name of a node, counted from 0.
+func Node(i int) string { return fmt.Sprintf("node%d", i+1) }
+
+// Slot returns the label of a slot, counted from 0.
+func Slot(i int) string { return fmt.Sprintf("Slot%02d", i+1) }
+
+// Key returns a key with one certificate. The same arguments give the same key.
+func Key(slot string, i int, since time.Time) cluster.Held {
+	fp := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, slot, i)))
+	h := cluster.Held{Fingerprint: fp, Class: cluster.PrivateKey, Type: "EC P-256", ID: fp[:40], Extractable: true, Sensitive: true,
+		Traits: "u1 p4 b~ e~ k0", Since: since, Certificates: 1, Certs: cluster.NewCerts([]string{fp})}
+	return Named(h, fmt.Sprintf("key-%04d", i+1), 0)
+}
+
+// Named returns a key with another label, which is newer than those of lower versions.
+func Named(h cluster.Held, label string, version reconcile.Version) cluster.Held {
+	entry := reconcile.Entry{ID: reconcile.Name{Digest: h.ID[:16]}, Label: reconcile.Name{Digest: label, Version: version}}
+	for _, digest := range h.Certs.List() {
+		entry.Objects = append(entry.Objects, reconcile.Object{Digest: digest})
+	}
+	h.Label, h.Entry = label, entry.Encode()
+	h.Stored = fmt.Sprintf("%.8x", sha256.Sum256([]byte(h.Entry.String())))
+	return h
+}
+
+// New returns a healthy cluster in which all nodes hold all keys, and each has backed them up on another machine.
+func New(nodes, slots, keys int, since time.Time) *cluster.State {
+	s := &cluster.State{Cluster: cluster.Info{ID: "abcdefghij0123456789", Name: "model", Created: since}, Nodes: map[string]cluster.Node{},
+		Trust: map[string][]cluster.Edge{}, Slots: map[string]cluster.Slot{}, Keys: map[string]map[string]cluster.Inventory{}}
+	s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: since}
+	for i := range nodes {
+		s.Nodes[Node(i)] = cluster.Node{Name: Node(i), Protocol: cluster.Protocol, Status: cluster.Connected, Joined: since}
+	}
+	names := slices.Sorted(maps.Keys(s.Nodes))
+	for _, name := range names {
+		for _, other := range names {
+			if other != name {
+				s.Trust[name] = append(s.Trust[name], cluster.Edge{Node: other, Since: since})
+			}
+		}
+	}
+	for i := range slots {
+		slot := cluster.Slot{Label: Slot(i), Created: since, Seats: map[string]cluster.Seat{}, Sync: cluster.SyncPolicy{Mode: cluster.Automatic}}
+		held := make(map[string]cluster.Held, keys)
+		for k := range keys {
+			h := Key(slot.Label, k, since.Add(time.Duration(k)*time.Second))
+			held[h.Fingerprint] = h
+		}
+		s.Slots[slot.Label], s.Keys[slot.Label] = slot, map[string]cluster.Inventory{}
+		for _, name := range names {
+			slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: name, Mode: cluster.Generated, State: cluster.Active, Since: since, Receiver: "statement"}
+			s.Keys[slot.Label][name] = cluster.Inventory{Keys: With(held, nil), Reported: since}
+		}
+		marks := backedup.KeysOf(slices.Collect(maps.Keys(held)), held)
+		for _, name := range names {
+			s = WithBackup(s, slot.Label, name, cluster.StoredBackup{Target: "nas", File: name + ".tar", Created: since, Opens: backedup.Opens(s), Keys: marks})
+		}
+	}
+	s.Backup.Runs = map[string][]cluster.BackupRun{}
+	opens, guards := backedup.Opens(s), backedup.Guards(s)
+	for _, name := range names {
+		s.Backup.Runs[name] = []cluster.BackupRun{{Target: "nas", Time: since, Good: since, File: name + ".tar", Opens: opens, Guards: guards, Codes: backedup.Codes(s, name)}}
+	}
+	return s
+}
+
+// With returns a copy of a map, after change has been called with it. change may be nil.
+func With[V any](m map[string]V, change func(map[string]V)) map[string]V {
+	c := make(map[string]V, len(m))
+	if maps.Copy(c, m); change != nil {
+		change(c)
+	}
+	return c
+}
+
+// Set returns a copy of a map with one other value.
+func Set[V any](m map[string]V, key string, value V) map[string]V {
+	return With(m, func(m map[string]V) { m[key] = value })
+}
+
+// Without returns a copy of a map without one key.
+func Without[V any](m map[string]V, key string) map[string]V {
+	return With(m, func(m map[string]V) { delete(m, key) })
+}
+
+// WithInventory returns the state after a node has reported something. change must replace the maps that it changes.
+func WithInventory(s *cluster.State, slot, node string, change func(*cluster.Inventory)) *cluster.State {
+	next, inv := *s, s.Keys[slot][node]
+	change(&inv)
+	next.Keys = Set(s.Keys, slot, Set(s.Keys[slot], node, inv))
+	return &next
+}
+
+// WithKey returns the state after a node has reported a new or changed key.
+func WithKey(s *cluster.State, slot, node string, h cluster.Held) *cluster.State {
+	return WithInventory(s, slot, node, func(inv *cluster.Inventory) { inv.Keys = Set(inv.Keys, h.Fingerprint, h) })
+}
+
+// WithBackup returns the state after a node has reported its only backup of a slot.
+func WithBackup(s *cluster.State, slot, node string, file cluster.StoredBackup) *cluster.State {
+	next := *s
+	next.Backup.Keys = Set(s.Backup.Keys, node+" "+slot, cluster.BackedUp{Node: node, Slot: slot, Files: []cluster.StoredBackup{file}})
+	return &next
+}

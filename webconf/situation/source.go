@@ -1,0 +1,112 @@
+package situation
+
+import (
+	"crypto/x509"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/keytable"
+	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+)
+
+// A Source gathers the situation of a node for one answer after the other, and keeps what takes long to find. Situations share
+// that, so their readers must not change or sort what is in them.
+type Source struct {
+	Console *webcert.Store // nil: the console has no certificate from files
+
+	mu       sync.Mutex // held while keys are compared, so that concurrent readers wait for one result
+	coverage coverage.Cache
+	waiting  waitingCache
+
+	backups    backupsCache
+	identities identitiesCache
+}
+
+// Coverage compares all keys. The number changes whenever the result looks different.
+func (s *Source) Coverage(m *node.Member) ([]coverage.KeyCoverage, coverage.Summary, uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.coverage.Of(m.State(), m.Peers.Seen, time.Now())
+}
+
+// Look gathers the situation. It asks no HSM and no other node.
+func (s *Source) Look(m *node.Member) *Situation {
+	return s.Complete(func() *Situation { return s.LookHere(m) })
+}
+
+// Complete adds the comparison of keys and backups to the situation that look returns. It calls look when it is this reader's turn,
+// so that nobody makes the caches go back to an earlier state.
+func (s *Source) Complete(look func() *Situation) *Situation {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	v := look()
+	v.Coverage, v.Summary, v.Turn = s.coverage.Of(v.State, func(name string) acts.Seen { return v.Seen[name] }, v.Now)
+	v.Waiting, v.backedUp, v.keyless = s.waiting.of(v.State, v.Now), s.backups.of(v.State), false
+	return v
+}
+
+// A waitingCache keeps what waits for as long as the state is the same, and not long: packages expire without a change of it.
+type waitingCache struct {
+	keys  keysync.WaitingCache
+	state *cluster.State
+	made  time.Time
+	list  []keysync.Waiting
+}
+
+func (c *waitingCache) of(s *cluster.State, now time.Time) []keysync.Waiting {
+	if s != c.state || now.Sub(c.made).Abs() >= coverage.CacheAge {
+		c.state, c.made, c.list = s, now, c.keys.Of(s, now)
+	}
+	return c.list
+}
+
+// A backupsCache keeps the verdict on the backups of the last state.
+type backupsCache struct {
+	mu      sync.Mutex
+	keys    backedup.Cache
+	state   *cluster.State
+	verdict backedup.Coverage
+}
+
+// of returns a function that judges the backups when it is first called.
+func (c *backupsCache) of(s *cluster.State) func() backedup.Coverage {
+	return sync.OnceValue(func() backedup.Coverage {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if s != c.state {
+			c.state, c.verdict = s, backedup.With(s, c.keys.OfKeys(s))
+		}
+		return c.verdict
+	})
+}
+
+// An identitiesCache keeps what the identity certificates of the nodes say.
+type identitiesCache struct {
+	mu      sync.Mutex
+	nodes   map[string]cluster.Node
+	ends    map[string]time.Time
+	unnamed map[string]string
+}
+
+func (c *identitiesCache) of(nodes map[string]cluster.Node) (ends map[string]time.Time, unnamed map[string]string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !keytable.Shared(nodes, c.nodes) {
+		c.nodes, c.ends, c.unnamed = nodes, map[string]time.Time{}, map[string]string{}
+		for name, n := range nodes {
+			if pic, err := x509.ParseCertificate(n.Identity); err == nil {
+				c.ends[name] = pic.NotAfter
+			}
+			if host := node.Unnamed(n); host != "" {
+				c.unnamed[name] = host
+			}
+		}
+	}
+	return c.ends, c.unnamed
+}

@@ -1,0 +1,272 @@
+package situation
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"reflect"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/keytable"
+	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/internal/seed"
+	model "github.com/keyferry/keyferry/internal/statemodel"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+)
+
+// A history changes a model of a cluster at random.
+type history struct {
+	*rand.Rand
+	s    *cluster.State
+	seen map[string]acts.Seen
+	now  time.Time
+}
+
+func newHistory(r *rand.Rand, nodes, slots, keys int) *history {
+	h := &history{Rand: r, now: time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC), seen: map[string]acts.Seen{}}
+	h.s = model.New(nodes, slots, keys, h.now.Add(-time.Hour))
+	for name := range h.s.Nodes {
+		h.seen[name] = acts.Seen{Answers: true}
+	}
+	return h
+}
+
+func (h *history) look() *Situation { return &Situation{Now: h.now, State: h.s, Seen: h.seen} }
+
+func pick[T any](h *history, list ...T) T { return list[h.IntN(len(list))] }
+
+const historyNodes, historySlots, historyKeys = 4, 2, 5
+
+// step makes one change, and returns its name.
+func (h *history) step() string {
+	next, node, other, label := *h.s, model.Node(h.IntN(historyNodes)), model.Node(h.IntN(historyNodes)), model.Slot(h.IntN(historySlots))
+	s, key := &next, model.Key(label, h.IntN(historyKeys+2), h.now)
+	fp, slot, soon := key.Fingerprint, s.Slots[label], h.now.Add(coverage.CacheAge*time.Duration(1+h.IntN(3)))
+	slot.Label = label
+	inventory := func(change func(*cluster.Inventory)) { s = model.WithInventory(s, label, node, change) }
+	seat := func(change func(*cluster.Seat)) {
+		seat := slot.Seats[node]
+		change(&seat)
+		slot.Seats = model.Set(slot.Seats, node, seat)
+		s.Slots = model.Set(s.Slots, label, slot)
+	}
+	changes := map[string]func(){
+		"key": func() { s = model.WithKey(s, label, node, key) },
+		"key everywhere": func() {
+			key.Obstacle = pick(h, "", "", coverage.ObstacleExtractable, coverage.ObstaclePublic)
+			for name := range slot.Seats {
+				s = model.WithKey(s, label, name, key)
+			}
+		},
+		"obstacle": func() { key.Obstacle = coverage.ObstacleExtractable; s = model.WithKey(s, label, node, key) },
+		"doubt":    func() { key.Traits = "u1 k1"; s = model.WithKey(s, label, node, key) },
+		"no entry": func() { key.Entry, key.Stored = reconcile.Encoded{}, "00"; s = model.WithKey(s, label, node, key) },
+		"rename": func() {
+			key.StoredSince = h.now
+			s = model.WithKey(s, label, node, model.Named(key, pick(h, "key-0001", "a", "z"), reconcile.Version(h.IntN(3))))
+		},
+		"same label": func() {
+			s = model.WithKey(s, label, node, model.Named(model.Key(label, 100+h.IntN(3), h.now), pick(h, "a", "z"), 0))
+		},
+		"key lost": func() { inventory(func(i *cluster.Inventory) { i.Keys = model.Without(i.Keys, fp) }) },
+		"key deleted": func() {
+			inventory(func(i *cluster.Inventory) {
+				i.Keys, i.Gone = model.Without(i.Keys, fp), model.Set(i.Gone, fp, cluster.Gone{Key: key, At: h.now, Due: pick(h, time.Time{}, soon)})
+			})
+		},
+		"certificates deleted": func() {
+			key.Certs, key.Certificates = "", 0
+			s = model.WithKey(s, label, node, model.Named(key, key.Label, 0))
+			inventory(func(i *cluster.Inventory) { i.Bared = model.Set(i.Bared, fp, soon) })
+		},
+		"release": func() {
+			inventory(func(i *cluster.Inventory) { i.Released, i.Gone = model.Set(i.Released, fp, h.now), nil })
+		},
+		"listed": func() { inventory(func(i *cluster.Inventory) { i.Reported = pick(h, h.now, h.now, time.Time{}) }) },
+		"activation": func() {
+			seat(func(seat *cluster.Seat) {
+				seat.State, seat.Since, seat.Receiver = pick(h, cluster.Active, cluster.Active, cluster.Down), h.now, "statement"
+			})
+		},
+		"token": func() {
+			seat(func(seat *cluster.Seat) {
+				seat.Waits, seat.Level, seat.Serial = h.IntN(4) == 0, h.IntN(3), pick(h, node, other)
+			})
+		},
+		"same token": func() { seat(func(seat *cluster.Seat) { seat.Receiver = "e30.eyJ0cmFuc3BvcnQiOiJ4In0.eA" }) }, // {"transport":"x"}
+		"no token": func() {
+			slot.Seats = model.Without(slot.Seats, node)
+			s.Slots, s.Keys = model.Set(s.Slots, label, slot), model.Set(s.Keys, label, model.Without(s.Keys[label], node))
+		},
+		"policy": func() {
+			slot.Sync = cluster.SyncPolicy{Mode: pick(h, cluster.Automatic, cluster.OnApproval, cluster.ByHand, cluster.ByDevice),
+				Nodes: pick(h, nil, nil, []string{model.Node(0), model.Node(1)}), Most: h.IntN(2), Deletions: h.IntN(2)}
+			s.Slots = model.Set(s.Slots, label, slot)
+		},
+		"no slot": func() {
+			if h.IntN(4) == 0 {
+				s.Slots, s.Keys = model.Without(s.Slots, label), model.Without(s.Keys, label)
+			}
+		},
+		"trust": func() { s.Trust = model.Set(s.Trust, node, pick(h, nil, s.Trust[other])) },
+		"member": func() {
+			s.Nodes = model.Set(s.Nodes, node, cluster.Node{Name: node, Joined: h.now, Protocol: pick(h, 3, cluster.Protocol, cluster.Protocol)})
+			if h.IntN(4) == 0 {
+				s.Nodes = model.Without(s.Nodes, node)
+			}
+		},
+		"package": func() {
+			p := cluster.Package{ID: node, Slot: label, Source: other, Receivers: slices.Sorted(maps.Keys(s.Nodes)), Keys: []string{fp}, Auto: true, Created: h.now, Expires: soon}
+			s.Packages = model.Set(s.Packages, p.ID, p)
+		},
+		"acceptance": func() { s.Accepted = model.Set(s.Accepted, fp+" "+label, cluster.Acceptance{Slot: label, Key: fp}) },
+		"destruction": func() {
+			d := cluster.Destruction{Slot: label, Key: key, Time: h.now}
+			s.Destroyed = model.Set(s.Destroyed, d.Name(), d)
+		},
+		"backup": func() {
+			held := s.Keys[label][node].Keys
+			s = model.WithBackup(s, label, node, cluster.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: backedup.Opens(s),
+				Keys: backedup.KeysOf(slices.Collect(maps.Keys(held)), held)})
+		},
+		"recovery code": func() { s.Backup.Code.Public, s.Backup.Code.Set = pick(h, []byte{1}, []byte{1}, []byte{2}, nil), h.now },
+		"answer":        func() { s, h.seen = h.s, model.Set(h.seen, node, acts.Seen{Answers: h.IntN(3) > 0, Last: h.now}) },
+		"time":          func() { s, h.now = h.s, h.now.Add(coverage.CacheAge*pick[time.Duration](h, 1, 1, 100, -1)) },
+	}
+	name := pick(h, append(slices.Sorted(maps.Keys(changes)), "time", "time", "answer", "key everywhere", "key lost", "activation", "same label")...)
+	changes[name]()
+	h.s = s
+	return name
+}
+
+// shown is all that readers can find out about some keys.
+func shown(t *testing.T, list []coverage.KeyCoverage) (lines []string) {
+	for _, k := range list {
+		text, err := json.Marshal(k)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines = append(lines, fmt.Sprintln(string(text), k.WhyStays(), k.Complete(), k.Lacks(), k.Stuck(), k.Incomplete(), k.Has(coverage.Unknown)))
+	}
+	return lines
+}
+
+// plainBackups judges each key by itself.
+func plainBackups(s *cluster.State) backedup.Coverage {
+	var keys []backedup.Key
+	for slot, held := range s.Keys {
+		for fp := range coverage.KeyNames(held) {
+			if _, destroyed := s.Destruction(slot, fp); !destroyed {
+				keys = append(keys, backedup.OfKey(s, slot, fp))
+			}
+		}
+	}
+	slices.SortFunc(keys, func(a, b backedup.Key) int {
+		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
+	})
+	return backedup.With(s, keys)
+}
+
+// After any changes, a Source gives what a full comparison gives, and leaves its earlier results as they were. KEYFERRY_HISTORIES says
+// how many histories are tried.
+func TestSourceIsCurrent(t *testing.T) {
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_HISTORIES"), "10"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, presences, statuses, waited := seed.For(t), map[coverage.Presence]int{}, map[backedup.Status]int{}, 0
+	for round := range rounds {
+		h, source := newHistory(rand.New(rand.NewPCG(first, uint64(round))), historyNodes, historySlots, historyKeys), new(Source)
+		var steps []string
+		before := source.Complete(h.look)
+		was := shown(t, before.Coverage)
+		for range 40 {
+			for range pick(h, 1, 1, 1, 3) {
+				steps = append(steps, h.step())
+			}
+			v, plain := source.Complete(h.look), coverage.Of(h.s, func(name string) acts.Seen { return h.seen[name] }, h.now)
+			is, backups := shown(t, v.Coverage), v.BackedUp()
+			if len(backups.Keys) == 0 {
+				backups.Keys = nil
+			}
+			for what, pair := range map[string][2]any{
+				"coverage": {is, shown(t, plain)}, "summary": {v.Summary, coverage.Summarize(plain)}, "earlier coverage": {shown(t, before.Coverage), was},
+				"backups": {backups, plainBackups(h.s)}, "waiting": {v.Waiting, new(keysync.WaitingCache).Of(h.s, h.now)},
+			} {
+				if !reflect.DeepEqual(pair[0], pair[1]) {
+					t.Fatalf("history %d, after %q: the %s is\n%+v, want\n%+v", round, steps, what, pair[0], pair[1])
+				}
+			}
+			sameNodes := slices.EqualFunc(before.Coverage, plain, func(a, b coverage.KeyCoverage) bool { return a.Key == b.Key && maps.Equal(a.Nodes, b.Nodes) })
+			if v.Turn == before.Turn && !sameNodes {
+				t.Fatalf("history %d, after %q: the coverage has changed, and its turn has not", round, steps)
+			}
+			for _, k := range plain {
+				for _, p := range k.Nodes {
+					presences[p]++
+				}
+			}
+			for _, k := range backups.Keys {
+				statuses[k.Status]++
+			}
+			before, was, waited = v, is, waited+len(v.Waiting)
+		}
+	}
+	if t.Log(presences, statuses, waited); len(presences) < 9 || len(statuses) < 5 || waited == 0 {
+		t.Error("the histories have too little variety to show anything")
+	}
+}
+
+// Once other nodes must follow the deletion of a certificate, their keys are no longer present, however new the last comparison is.
+func TestPresenceEndsOnTime(t *testing.T) {
+	h, source, slot := newHistory(nil, 2, 1, 1), new(Source), model.Slot(0)
+	key := model.Key(slot, 0, h.now)
+	entry := key.Entry.Decode()
+	entry.Objects[0].Removed = 5
+	key.Certs, key.Certificates, key.Stored, key.Entry = "", 0, "00", entry.Encode()
+	h.s = model.WithInventory(model.WithKey(h.s, slot, "node1", key), slot, "node1", func(i *cluster.Inventory) {
+		i.Bared = map[string]time.Time{key.Fingerprint: h.now.Add(time.Second)}
+	})
+	for _, want := range []coverage.Presence{coverage.Present, coverage.Incomplete} {
+		if got := source.Complete(h.look).Coverage[0].Nodes["node2"]; got != want {
+			t.Errorf("at %v the key is %s, want %s", h.now, got, want)
+		}
+		h.now = h.now.Add(time.Second)
+	}
+}
+
+// Readers share one result, keys share their maps, and a change leaves the other slots alone.
+func TestSourceShares(t *testing.T) {
+	h, source := newHistory(nil, 3, 2, 10), new(Source)
+	h.seen["node3"] = acts.Seen{Last: h.now}
+	var readers sync.WaitGroup
+	seen := make([]*Situation, 4)
+	for i := range seen {
+		readers.Go(func() { seen[i] = source.Complete(h.look); seen[i].BackedUp() })
+	}
+	readers.Wait()
+	for _, v := range seen {
+		if &v.Coverage[0] != &seen[0].Coverage[0] || &v.BackedUp().Keys[0] != &seen[0].BackedUp().Keys[0] {
+			t.Error("a reader has a result of its own")
+		}
+	}
+	before := seen[0].Coverage
+	if !keytable.Shared(before[0].Nodes, before[9].Nodes) || !keytable.Shared(before[0].Reasons, before[9].Reasons) {
+		t.Error("keys with the same holders have maps of their own")
+	}
+	h.s = model.WithKey(h.s, model.Slot(1), "node1", model.Key(model.Slot(1), 10, h.now))
+	if after := source.Complete(h.look).Coverage; len(after) != 21 || !keytable.Shared(after[0].Nodes, before[0].Nodes) {
+		t.Errorf("%d keys, or the first slot was compared again", len(after))
+	}
+}
