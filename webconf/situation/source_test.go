@@ -69,6 +69,11 @@ func (h *history) step() string {
 				s = model.WithKey(s, label, name, key)
 			}
 		},
+		"key that stays": func() {
+			key = model.Key(label, 50, h.now)
+			key.Obstacle = coverage.ObstacleExtractable
+			s = model.WithKey(s, label, node, key)
+		},
 		"obstacle": func() { key.Obstacle = coverage.ObstacleExtractable; s = model.WithKey(s, label, node, key) },
 		"doubt":    func() { key.Traits = "u1 k1"; s = model.WithKey(s, label, node, key) },
 		"no entry": func() { key.Entry, key.Stored = reconcile.Encoded{}, "00"; s = model.WithKey(s, label, node, key) },
@@ -181,7 +186,7 @@ func plainBackups(s *cluster.State) backedup.Coverage {
 // After any changes, a Source gives what a full comparison gives, and leaves its earlier results as they were. KEYFERRY_HISTORIES says
 // how many histories are tried.
 func TestSourceIsCurrent(t *testing.T) {
-	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_HISTORIES"), "10"))
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("KEYFERRY_HISTORIES"), "15"))
 	if err != nil {
 		t.Fatal(err)
 	}
