@@ -59,15 +59,17 @@ var house = map[string][]string{
 	"node/journal":             {"cluster", "node/store"},
 	"node/keyforms":            {"cluster", "hsm", "identity", "internal/certs", "internal/entries", "internal/reconcile", "node/acts", "node/coverage", "pubkey", "syncpkg"},
 	"node/tokens":              {"hsm", "identity", "node/acts"},
-	"node/coverage":            {"cluster", "hsm", "identity", "internal/certs", "internal/entries", "internal/reconcile", "node/acts", "pubkey", "syncpkg"},
+	"node/coverage":            {"cluster", "hsm", "identity", "internal/certs", "internal/entries", "internal/keytable", "internal/reconcile", "node/acts", "pubkey", "syncpkg"},
 	"node/nodekey":             {"cluster", "node/acts", "node/store"},
 	"node/people":              {"cluster", "identity", "node/acts", "node/store"},
 	"node/codefiles":           {"cluster", "internal/acl"},
 	"node/backups":             {"backup", "card", "cluster", "hsm", "identity", "internal/acl", "internal/backedup", "internal/checklist", "node/acts", "node/coverage", "node/keyforms", "node/keysync", "node/slots", "node/store", "syncpkg"},
 	"node/acts":                {"cluster", "node/store", "syncpkg"},
 	"internal/authn":           {"cluster", "node", "node/people"},
-	"internal/backedup":        {"backup", "cluster", "node/coverage"},
+	"internal/backedup":        {"backup", "cluster", "internal/keytable", "node/coverage"},
 	"internal/entries":         {"cluster", "hsm", "internal/certs", "internal/reconcile", "pubkey"},
+	"internal/keytable":        {"cluster"},
+	"internal/statemodel":      {"cluster", "internal/backedup", "internal/reconcile"},
 	"internal/reconcile":       {},
 	"internal/reconcile/model": {"internal/reconcile"},
 	"internal/browsertest":     {},
@@ -122,7 +124,7 @@ var house = map[string][]string{
 	"cluster/link":             {"cluster/retry"},
 	"cluster/link/linktest":    {},
 	"webconf/paths":            {},
-	"webconf/situation":        {"cluster", "hsm", "internal/backedup", "internal/checklist", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
+	"webconf/situation":        {"cluster", "hsm", "internal/backedup", "internal/checklist", "internal/keytable", "internal/notify", "internal/webcert", "internal/whocan", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
 }
 
 // owners of large libraries. What belongs to a package belongs to its parts, too.
