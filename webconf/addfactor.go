@@ -32,7 +32,7 @@ func beginTOTP(c *call) error {
 }
 
 func showEnrol(c *call, f *form, e *people.Enrolment) error {
-	return c.show(page{Name: "totp", Title: "Set up one-time passwords", Nav: "/account", Crumbs: []crumb{{"Your account", "/account"}}, Form: f,
+	return c.show(page{Name: "totp", Title: "Set up one-time passwords", Nav: "/account", Form: f,
 		Data: enrolView{drawQR(e.Matrix), e.Secret, e.URI}})
 }
 
@@ -102,7 +102,7 @@ func beginPasskey(c *call) error {
 		return c.again(f, "password", err, showAccount)
 	}
 	c.srv.pending.Ceremonies.Put(c.session.ID(), ceremony)
-	return c.show(page{Name: "passkey", Title: "Add a passkey", Nav: "/account", Crumbs: []crumb{{"Your account", "/account"}}, Script: passkeyScript, Data: passkeyView{
+	return c.show(page{Name: "passkey", Title: "Add a passkey", Nav: "/account", Script: passkeyScript, Data: passkeyView{
 		Act: "create", Options: ceremony.Options, Action: "/account/passkeys/finish", Name: f.text("name"), Button: "Create passkey", Other: "/account"}})
 }
 

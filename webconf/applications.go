@@ -97,7 +97,7 @@ func showApplication(c *call, a *cluster.App, f *form) error {
 	if a != nil {
 		title = "Application " + a.Name
 	}
-	return c.show(page{Name: "application", Title: title, Nav: "/applications", Crumbs: []crumb{{"Applications", "/applications"}}, Form: f, Data: v})
+	return c.show(page{Name: "application", Title: title, Nav: "/applications", Form: f, Data: v})
 }
 
 // newApplicationView shows an application, or an empty form when a is nil.

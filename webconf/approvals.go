@@ -95,7 +95,7 @@ func showApproval(c *call, f *form) error {
 		return err
 	}
 	v := newRequestView(c.look(), a, c.srv.kept.get(id))
-	p := page{Name: "approval", Title: PolicyWord(a.Act), Nav: "/approvals", Crumbs: []crumb{{"Approvals", "/approvals"}}, Form: f}
+	p := page{Name: "approval", Title: PolicyWord(a.Act), Nav: "/approvals", Form: f}
 	if a.MayDecide && !a.Voted {
 		if v.Sign, err = c.m.Approvals.SignOptions(c.actor, id); err != nil {
 			v.NoSign = err.Error()
@@ -156,7 +156,7 @@ func policiesPage(c *call) error {
 }
 
 func showPolicies(c *call, f *form) error {
-	return c.show(page{Name: "policies", Title: "Approval policies", Nav: "/approvals", Crumbs: []crumb{{"Approvals", "/approvals"}}, Form: f,
+	return c.show(page{Name: "policies", Title: "Approval policies", Nav: "/policies", Form: f,
 		Data: newPoliciesView(c.m.Approvals.Policies(), f)})
 }
 

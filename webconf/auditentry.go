@@ -60,7 +60,7 @@ func auditEntryPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "auditentry", Title: fmt.Sprintf("Audit entry %d", seq), Nav: "/audit", Crumbs: []crumb{{"Audit log", "/audit"}}, Data: v})
+	return c.show(page{Name: "auditentry", Title: fmt.Sprintf("Audit entry %d", seq), Nav: "/audit", Data: v})
 }
 
 func newAuditEntryView(s *situation.Situation, seq uint64, cover covering) (auditEntryView, error) {

@@ -95,7 +95,7 @@ func recoveryCodeOf(v recoveryCodeView, f *form) page {
 	if v.Code != "" {
 		title = "Write down the recovery code"
 	}
-	return page{Name: "recoverycode", Title: title, Nav: "/backups", Crumbs: []crumb{{"Backups", "/backups"}}, Form: f, Data: v}
+	return page{Name: "recoverycode", Title: title, Nav: "/backups", Form: f, Data: v}
 }
 
 // newRecoveryCode shows a new recovery code, once. It is typed back on another page, so that nobody copies it from this one.
@@ -139,7 +139,7 @@ func newClosedView(s *cluster.State) closedView {
 func closedAccountsPage(c *call) error { return showClosed(c, nil) }
 
 func showClosed(c *call, f *form) error {
-	return c.show(page{Name: "closed", Title: "Accounts after the restore", Nav: "/backups", Crumbs: []crumb{{"Backups", "/backups"}}, Form: f, Data: newClosedView(c.m.State())})
+	return c.show(page{Name: "closed", Title: "Accounts after the restore", Nav: "/backups", Form: f, Data: newClosedView(c.m.State())})
 }
 
 // openAccounts enables those that were chosen. Whoever was removed since the backup stays out.

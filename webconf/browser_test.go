@@ -202,7 +202,7 @@ func firstSteps(t *testing.T, c *chromium, first *appliance) {
 	}
 	c.do(chromedp.SendKeys(chromedp.ID("setup-code"), code), chromedp.SendKeys(chromedp.ID("setup-name"), testAccount),
 		chromedp.SendKeys(chromedp.ID("setup-password"), testPassword), chromedp.SendKeys(chromedp.ID("setup-again"), testPassword),
-		chromedp.Submit(chromedp.ID("setup-code")), chromedp.WaitVisible(chromedp.CSS("nav.side")))
+		chromedp.Submit(chromedp.ID("setup-code")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 	c.screenshot("status-empty-light-1440")
 	c.accessible("status, empty")
 	for _, p := range []string{"slots", "coverage", "sync", "applications", "jobs"} {
@@ -313,7 +313,7 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 				return
 			}
 			c.do(chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
-				chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS("nav.side")))
+				chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 		}}
 	}
 	list := []seen{login(nodes[2], "preview", paths.Package(waiting)), login(nodes[1], "job-import", paths.Job(imported)), at(nodes[2], "slot-absent", "/slots/Timestamping")}
@@ -356,11 +356,11 @@ func TestPeopleInABrowser(t *testing.T) {
 	t.Cleanup(elsewhere.Close)
 	c.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(a.site.URL+"/"), chromedp.WaitVisible(chromedp.ID("login-name")),
 		chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
-		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS("nav.side")))
+		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 	c.quiet("login")
 
 	// 127.0.0.1 and localhost are different sites, so the first request comes without the cookie.
-	c.do(chromedp.Navigate(strings.Replace(elsewhere.URL, "127.0.0.1", "localhost", 1)), chromedp.Click(chromedp.ID("link")), chromedp.WaitVisible(chromedp.CSS("nav.side")))
+	c.do(chromedp.Navigate(strings.Replace(elsewhere.URL, "127.0.0.1", "localhost", 1)), chromedp.Click(chromedp.ID("link")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 	if where := evaluate[string](c, "location.href"); where != a.site.URL+"/slots?x=1" {
 		t.Errorf("the link from another site leads to %s", where)
 	}
@@ -368,7 +368,7 @@ func TestPeopleInABrowser(t *testing.T) {
 
 	dark := `getComputedStyle(document.documentElement).colorScheme`
 	c.theme("light")
-	c.do(chromedp.Click(chromedp.CSS(".theme summary")), chromedp.Click(chromedp.CSS(`.theme button[value="dark"]`)), chromedp.WaitVisible(chromedp.CSS(`html[data-theme="dark"]`)))
+	c.do(chromedp.Click(chromedp.CSS(".personal summary")), chromedp.Click(chromedp.CSS(`.personal button[value="dark"]`)), chromedp.WaitVisible(chromedp.CSS(`html[data-theme="dark"]`)))
 	if scheme, where := evaluate[string](c, dark), evaluate[string](c, "location.pathname + location.search"); scheme != "dark" || where != "/slots?x=1" {
 		t.Errorf("the color scheme is %s, at %s", scheme, where)
 	}

@@ -42,11 +42,10 @@ func cardsPageOf(v cardsView, f *form) page {
 		f = newForm("choose", map[string]string{"need": strconv.Itoa(v.Need)})
 	}
 	title := "Smart cards"
-	crumbs := []crumb{{"Backups", "/backups"}}
 	if v.Asked != nil {
-		title, crumbs = "Register the card of "+v.Who, append(crumbs, crumb{"Smart cards", cardsPath})
+		title = "Register the card of " + v.Who
 	}
-	return page{Name: "cards", Title: title, Nav: "/backups", Crumbs: crumbs, Form: f, Data: v}
+	return page{Name: "cards", Title: title, Nav: cardsPath, Form: f, Data: v}
 }
 
 // askCard shows a request to a card.

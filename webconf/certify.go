@@ -78,7 +78,7 @@ func newCertifyPage(st issuing.Status, cas []issuing.CA, f *form, requested bool
 	if sent := f.Of("certify"); sent != nil {
 		v.Certify = sent.filledFrom(v.Certify)
 	}
-	return page{Name: "certify", Title: "Certificate of " + keyTitle(st), Nav: "/coverage", Crumbs: certificateCrumbs(st)[:2], Form: f, Data: v}
+	return page{Name: "certify", Title: "Certificate of " + keyTitle(st), Nav: "/coverage", Crumbs: certificateCrumbs(st)[:1], Form: f, Data: v}
 }
 
 func keyTitle(st issuing.Status) string {

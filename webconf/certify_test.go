@@ -142,7 +142,7 @@ func TestCertificatesInABrowser(t *testing.T) {
 		c.do(chromedp.Click(chromedp.CSS(button)), chromedp.WaitVisible(chromedp.CSS(then)))
 	}
 	c.do(chromedp.Navigate(a.site.URL+"/login"), chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
-		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS("nav.side")), chromedp.Navigate(a.site.URL+path))
+		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")), chromedp.Navigate(a.site.URL+path))
 
 	click("#new > summary", "#certify-excluded_names")
 	c.do(chromedp.SendKeys(chromedp.ID("certify-excluded_names"), "secret.example.com"))

@@ -35,7 +35,7 @@ func newPreviewPage(st issuing.Status, plan issuing.Plan, f *form, sign string) 
 
 // certificateCrumbs lead to a page below that of a key's certificate.
 func certificateCrumbs(st issuing.Status) []crumb {
-	return []crumb{{"Key coverage", "/coverage"}, {"Key " + keyTitle(st), paths.Key(st.Slot, st.Fingerprint)}, {"Certificate", paths.Certificate(st.Slot, st.Fingerprint)}}
+	return []crumb{{"Key " + keyTitle(st), paths.Key(st.Slot, st.Fingerprint)}, {"Certificate", paths.Certificate(st.Slot, st.Fingerprint)}}
 }
 
 // A splitDetail is the detail of an act, with the parts of the certificate that it signs.

@@ -103,7 +103,7 @@ func showChecklist(c *call, f *form) error {
 }
 
 func checklistPageOf(v checklistView, f *form) page {
-	return page{Name: "checklist", Title: "Finish the restore", Nav: "/backups", Crumbs: []crumb{{"Backups", "/backups"}}, Form: f, Data: v}
+	return page{Name: "checklist", Title: "Finish the restore", Nav: "/backups", Form: f, Data: v}
 }
 
 // dismissItem takes the form of one item. Each form has the name of its item.

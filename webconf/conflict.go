@@ -80,7 +80,7 @@ func conflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *form) pag
 	default:
 		title = "Two keys with the ID " + k.ID
 	}
-	return page{Name: "conflict", Title: title, Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}}, Form: f, Data: v}
+	return page{Name: "conflict", Title: title, Nav: "/coverage", Form: f, Data: v}
 }
 
 func newConflictSide(s *situation.Situation, k coverage.KeyConflict, i int) conflictSide {

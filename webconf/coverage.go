@@ -29,7 +29,6 @@ type coverageView struct {
 	Summary coverage.Summary
 	Alone   []situation.Problem
 	Stuck   []coverage.KeyCoverage // that can be accepted as staying where they are; the first of them
-	Turn    uint64                 // of what is shown
 	Sources []string               // slots of this node that a package can be made from
 	Same    []sameToken
 	Keyless keylessView
@@ -76,11 +75,11 @@ func showCoverage(c *call, form *form) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Script: liveScript, Form: form, Data: newCoverageView(c.look(), f, int(min(number, 1e6)))})
+	return c.show(page{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Live: true, Form: form, Data: newCoverageView(c.look(), f, int(min(number, 1e6)))})
 }
 
 func newCoverageView(s *situation.Situation, f situation.KeyFilter, number int) coverageView {
-	v := coverageView{Node: s.Node, Now: s.Now, Filter: f, Nodes: s.Names(), Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: situation.KeyChoices, Summary: s.Summary, Turn: s.Turn, Alone: append(s.AloneProblems(), s.StuckProblems()...)}
+	v := coverageView{Node: s.Node, Now: s.Now, Filter: f, Nodes: s.Names(), Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: situation.KeyChoices, Summary: s.Summary, Alone: append(s.AloneProblems(), s.StuckProblems()...)}
 	if len(v.Nodes) <= mostColumns {
 		for _, n := range v.Nodes {
 			v.Heads = append(v.Heads, columnHead{n, n == s.Node, s.Seen[n].Answers, s.Seen[n].Last})
@@ -196,21 +195,6 @@ func sources(s *situation.Situation) []string {
 		}
 	}
 	return labels
-}
-
-// liveScript keeps a page up to date; without it the page has a link that loads it again.
-const liveScript = "live.js"
-
-// Say is what a screen reader tells of news.
-func (v coverageView) Say() string {
-	text := words.Plural(v.Summary.Keys, "key") + ", none missing on any node."
-	if v.Summary.Gaps > 0 {
-		text = fmt.Sprintf("%d of %s missing on some nodes.", v.Summary.Gaps, words.Plural(v.Summary.Keys, "key"))
-	}
-	if v.Summary.Incomplete > 0 {
-		text += fmt.Sprintf(" %d incomplete.", v.Summary.Incomplete)
-	}
-	return text
 }
 
 // Wide tells whether there are too many nodes for a column each.

@@ -13,8 +13,8 @@ import (
 	"github.com/keyferry/keyferry/internal/httperr"
 )
 
-// Pages that keep themselves up to date ask for a stream of server-sent events (WHATWG HTML, section 9.2). It says
-// that there is news and how many keys there are, no more: what a page shows is drawn in one place.
+// /coverage/events is a stream of server-sent events (WHATWG HTML, section 9.2) that says when coverage changes, and how many keys
+// there are. It is a released route. Pages do not use it, because they also show what changes without an event.
 
 // streams counts who is listening.
 type streams struct {

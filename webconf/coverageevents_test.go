@@ -77,9 +77,6 @@ func TestCoverageEvents(t *testing.T) {
 	a.slot(t, "ca", cluster.Manual)
 	b, other := a.loggedIn(t), a.loggedIn(t)
 	path := func() string { return fmt.Sprintf("/coverage/events?turn=%d", a.web.now.Look(a.Member).Turn) }
-	if !strings.Contains(b.get("/coverage").body, `data-events="`+path()+`"`) {
-		t.Errorf("the page does not lead to %s", path())
-	}
 	late, _ := b.listen(t, "/coverage/events?turn=7")
 	late.wants(t, `"keys":0`)
 	l, _ := b.listen(t, path())

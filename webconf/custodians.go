@@ -70,7 +70,7 @@ func showCustody(c *call, label string, f *form) error {
 		f = newForm("custody", map[string]string{"threshold": strconv.Itoa(max(2, v.Newest.Threshold))})
 	}
 	return c.show(page{Name: "custodians", Title: "Custodians of " + label, Nav: "/slots", Form: f, Data: v,
-		Crumbs: []crumb{{"PKCS#11 slots", "/slots"}, {"Slot " + label, paths.Slot(label)}}})
+		Crumbs: []crumb{{"Slot " + label, paths.Slot(label)}}})
 }
 
 func newCustodiansView(s *situation.Situation, label string, f *form) (custodiansView, error) {

@@ -47,7 +47,7 @@ func destroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *form) page
 		v.Ordered = &d
 	}
 	return page{Name: "destroy", Title: "Destroy " + v.Name, Nav: "/coverage", Form: f, Data: v,
-		Crumbs: []crumb{{"Key coverage", "/coverage"}, {"Key " + v.Name, paths.Key(k.Slot, k.Key.Fingerprint)}}}
+		Crumbs: []crumb{{"Key " + v.Name, paths.Key(k.Slot, k.Key.Fingerprint)}}}
 }
 
 // destroyKey wants the name typed: there may be no way back.
@@ -72,5 +72,5 @@ func (f frame) SlotActive(slot, node string) bool {
 
 // destroyedPage lists the keys that are destroyed everywhere, and the word of each node.
 func destroyedPage(c *call) error {
-	return c.show(page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}}, Data: c.m.Keys.Destroyed()})
+	return c.show(page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage/destroyed", Data: c.m.Keys.Destroyed()})
 }

@@ -26,7 +26,7 @@ func destroyPages(v *situation.Situation, text string) (list []page) {
 	ordered.Data = data
 	list = append(list, ordered)
 	for _, all := range [][]cluster.Destruction{{d, {Slot: "b", Key: cluster.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
-		list = append(list, page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage", Crumbs: []crumb{{"Key coverage", "/coverage"}}, Data: all})
+		list = append(list, page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage", Data: all})
 	}
 	return list
 }

@@ -30,7 +30,7 @@ func showDrill(c *call, f *form) error {
 }
 
 func drillPageOf(v drillView, f *form) page {
-	return page{Name: "drill", Title: "Run a drill", Nav: "/backups", Crumbs: []crumb{{"Backups", "/backups"}}, Form: f, Data: v}
+	return page{Name: "drill", Title: "Run a drill", Nav: paths.Drills, Form: f, Data: v}
 }
 
 func startDrill(c *call) error {
@@ -106,7 +106,7 @@ func newDrilledView(d syncpkg.Drill, jws, id string) drilledView {
 }
 
 func drilledPageOf(v drilledView) page {
-	return page{Name: "drilled", Title: "Result of a drill", Nav: "/backups", Crumbs: []crumb{{"Backups", "/backups"}}, Data: v}
+	return page{Name: "drilled", Title: "Result of a drill", Nav: "/backups", Data: v}
 }
 
 func drillMark(d cluster.Drill) words.Mark {

@@ -165,7 +165,7 @@ func showEscrowed(c *call, f *form) error {
 }
 
 func newEscrowedPage(v escrowedView, f *form) page {
-	return page{Name: "escrowed", Title: "Key " + v.Label + " in escrow", Nav: paths.Escrow, Crumbs: []crumb{{"Key escrow", paths.Escrow}}, Form: f, Data: v}
+	return page{Name: "escrowed", Title: "Key " + v.Label + " in escrow", Nav: paths.Escrow, Form: f, Data: v}
 }
 
 // recoverKey asks others to approve that a key comes back. Once they have, it does what was approved.

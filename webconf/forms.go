@@ -196,6 +196,21 @@ type input struct {
 	Mark                                                    bool // say that it is optional
 	Min, Max                                                int  // characters, or the number itself; 0: no limit
 	Pattern                                                 string
+	Accept                                                  string   // of a file
+	Rows                                                    int      // of a text area
+	Choices                                                 []choice // of a menu
+}
+
+// Selects reports whether a choice is the selected one: what was entered, or else the default.
+func (in input) Selects(c choice) bool { return c.Value == in.Value || in.Value == "" && c.Chosen }
+
+// choices returns the choices of a menu that shows its values.
+func choices(values []string) []choice {
+	var list []choice
+	for _, v := range values {
+		list = append(list, choice{Value: v, Words: v})
+	}
+	return list
 }
 
 // newInput makes a field of the form with the given name, filled from f if that is this form. Options are
@@ -220,6 +235,13 @@ func newInput(f *form, formName, name, label string, options ...any) (input, err
 			in.Mark, ok = options[i+1].(bool)
 		case "readonly":
 			in.Readonly, ok = options[i+1].(bool)
+		case "accept":
+			in.Accept, ok = options[i+1].(string)
+		case "rows":
+			in.Rows, ok = options[i+1].(int)
+		case "choices":
+			in.Type = "select"
+			in.Choices, ok = options[i+1].([]choice)
 		case "min":
 			in.Min, ok = options[i+1].(int)
 		case "max":

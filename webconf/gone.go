@@ -93,7 +93,7 @@ func (d *departure) pageOf(s *situation.Situation, t coverage.Theft, f *form) pa
 	}
 	v.Fallbacks = backedup.Sentences(backedup.OnlyOn(s.State, t.Node))
 	d.guide(s, v)
-	return page{Name: "gone", Title: v.Title, Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Form: f, Data: v}
+	return page{Name: "gone", Title: v.Title, Nav: "/cluster", Form: f, Data: v}
 }
 
 // take wants the name typed: it cannot be taken back.

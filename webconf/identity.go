@@ -143,8 +143,7 @@ func trustPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "trust", Title: fmt.Sprintf("Trust of %s in %s", s.Trusting, s.Trusted), Nav: "/identity",
-		Crumbs: []crumb{{"Identity and trust", "/identity"}}, Data: newSeveredView(s)})
+	return c.show(page{Name: "trust", Title: fmt.Sprintf("Trust of %s in %s", s.Trusting, s.Trusted), Nav: "/identity", Data: newSeveredView(s)})
 }
 
 func newSeveredView(s coverage.Severed) severedView {

@@ -84,7 +84,7 @@ func identityPages(v *situation.Situation, text string) []page {
 		Slots:    []coverage.SeveredSlot{{Slot: text, Lacks: 3, Only: 1, Got: 7, Ways: []string{"node3"}}, {Slot: "other"}},
 		Packages: []coverage.SeveredPackage{{ID: fmt.Sprintf("%032x", 1), SHA256: fmt.Sprintf("%064x", 1), Slot: text, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}}}
 	for _, one := range []coverage.Severed{s, {Trusting: "node2", Trusted: "node1"}, {Trusting: "node2", Trusted: "node1", Lacks: 2, Slots: s.Slots[:1]}} {
-		list = append(list, page{Name: "trust", Title: "Trust", Nav: "/identity", Crumbs: []crumb{{"Identity and trust", "/identity"}}, Data: newSeveredView(one)})
+		list = append(list, page{Name: "trust", Title: "Trust", Nav: "/identity", Data: newSeveredView(one)})
 	}
 	return list
 }

@@ -38,7 +38,7 @@ func showKeys(c *call, f *form) error {
 func showRequested(c *call, f *form, key string) error {
 	v := newKeysView(c.m.Name(), c.m.Identities())
 	v.Requested = key
-	p := page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Crumbs: []crumb{{"Identity and trust", "/identity"}}, Form: f, Data: v}
+	p := page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Form: f, Data: v}
 	v.Again = v.Next != nil && (c.QueryParam("again") != "" || c.Request().Method == post)
 	p.Data = v
 	if v.Next != nil && !v.Waits && !v.Again { // nobody is filling in a form

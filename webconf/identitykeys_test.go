@@ -22,7 +22,7 @@ func keysPages(v *situation.Situation, text string) (list []page) {
 	show := func(f *form) {
 		d := newKeysView(v.Node, ids)
 		d.Again = d.Next != nil && len(d.Holders) == 0
-		list = append(list, page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Crumbs: []crumb{{"Identity and trust", "/identity"}}, Form: f, Data: d})
+		list = append(list, page{Name: "keys-replace", Title: "Replace keys", Nav: "/identity", Form: f, Data: d})
 	}
 	show(newForm("node", nil))
 	made := newKeysView(v.Node, ids)

@@ -41,7 +41,7 @@ func showImportKey(c *call, f *form) error {
 }
 
 func newImportKeyPage(s *cluster.State, slot, node string, transport []byte, f *form) page {
-	return page{Name: "importkey", Title: "Import private key into " + slot, Nav: "/slots", Crumbs: []crumb{{"PKCS#11 slots", "/slots"}, {"Slot " + slot, paths.Slot(slot)}}, Form: f, Script: importKeyScript,
+	return page{Name: "importkey", Title: "Import private key into " + slot, Nav: "/slots", Crumbs: []crumb{{"Slot " + slot, paths.Slot(slot)}}, Form: f, Script: importKeyScript,
 		Data: importKeyView{slot, node, base64.StdEncoding.EncodeToString(transport), keyFileFields, maxKeyCertificates, importKinds(s.Slots[slot], f.Value("use")), s.Escrow.ActiveMaster() != ""}}
 }
 

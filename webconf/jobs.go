@@ -51,7 +51,7 @@ func jobPage(c *call) error {
 	if s, err := c.m.Sync.Get(j.Result); err == nil {
 		staged = &s
 	}
-	p := page{Name: "job", Title: words.JobWord(j.Work()), Nav: "/jobs", Crumbs: []crumb{{"Jobs", "/jobs"}}, Data: newJobView(j, staged)}
+	p := page{Name: "job", Title: words.JobWord(j.Work()), Nav: "/jobs", Data: newJobView(j, staged)}
 	if j.State == acts.JobRunning {
 		p.Refresh = 1
 	}

@@ -59,7 +59,7 @@ func showKey(c *call, f *form) error {
 	if v.Request, err = c.pendingRequest(); err != nil {
 		return err
 	}
-	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/coverage", Form: f, Crumbs: []crumb{{"Key coverage", "/coverage"}}, Data: v})
+	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/coverage", Form: f, Data: v})
 }
 
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {

@@ -47,8 +47,10 @@ const (
 	lookTime   = httpserve.ListKeysTimeout
 	createTime = httpserve.CreateKeyTimeout
 
-	// Streams of news: a page that keeps itself up to date holds one. A person has a few windows; all together may not
-	// take the connections that others need.
+	// pollSeconds is how often a visible page fetches itself again.
+	pollSeconds = 2
+
+	// Streams of news about coverage. All together may not take the connections that others need.
 	mostSessionStreams = 6
 	mostStreams        = 200
 	streamPause        = time.Second      // between two pieces of news

@@ -143,10 +143,10 @@ func (c *call) doomedFactor(account cluster.Account, base string) (doomed, error
 // showRemove asks once more before a factor goes.
 func showRemove(c *call, d doomed, f *form) error {
 	own := d.account.Name == c.actor.Name
-	p := page{Name: "factor", Title: "Remove " + d.what, Nav: "/account", Crumbs: []crumb{{"Your account", d.base}}, Form: f, Data: removeView{
+	p := page{Name: "factor", Title: "Remove " + d.what, Nav: "/account", Form: f, Data: removeView{
 		Name: d.account.Name, Factor: d.factor, Base: d.base, Action: d.base + factorPath(d.factor, d.id), Own: own, Pattern: regexp.QuoteMeta(d.account.Name)}}
 	if !own {
-		p.Nav, p.Crumbs = "/people", []crumb{{"People", "/people"}, {d.account.Name, d.base}}
+		p.Nav, p.Crumbs = "/people", []crumb{{d.account.Name, d.base}}
 	}
 	return c.show(p)
 }

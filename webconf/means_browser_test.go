@@ -60,7 +60,7 @@ func TestLoginPagesInABrowser(t *testing.T) {
 	c.look(t, []seen{{"login", site + "/login", nil}, {"login-passkey", site + "/login/passkey", nil}})
 	c.do(chromedp.Navigate(site+"/login"), chromedp.WaitVisible(chromedp.ID("login-name")))
 	enter(c)
-	c.do(chromedp.WaitVisible(chromedp.CSS("nav.side")))
+	c.do(chromedp.WaitReady(chromedp.CSS("nav.side")))
 	c.look(t, []seen{{"account-bare", site + "/account", nil}, {"totp", site + "/account", enrol}})
 	variety(t, a)
 	enrol2 := func() {
@@ -77,6 +77,6 @@ func TestLoginPagesInABrowser(t *testing.T) {
 	c.do(chromedp.WaitVisible(chromedp.ID("code-code")))
 	c.look(t, []seen{{"code", site + "/login/code", nil}})
 	// The code that set it up is used; the next one is good already, and the browser goes on to where it was going.
-	c.do(chromedp.SendKeys(chromedp.ID("code-code"), codeAt(t, secret, time.Now().Add(30*time.Second))), chromedp.Submit(chromedp.ID("code-code")), chromedp.WaitVisible(chromedp.CSS("nav.side")))
+	c.do(chromedp.SendKeys(chromedp.ID("code-code"), codeAt(t, secret, time.Now().Add(30*time.Second))), chromedp.Submit(chromedp.ID("code-code")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 	c.quiet("log in with a one-time password")
 }

@@ -22,11 +22,11 @@ func (modulesView) NewPath(l libraries.Library) string {
 	return "/hsm/new-module?" + url.Values{"library": {l.ID}}.Encode()
 }
 
-var moduleCrumbs = []crumb{{"HSMs", "/hsm"}, {"Modules", "/hsm/modules"}}
+var moduleCrumbs = []crumb{{"Modules", "/hsm/modules"}}
 
 func modulesPage(c *call) error {
 	v := modulesView{c.m.Name(), c.m.Modules.Entries(), c.m.Node().Libraries()}
-	return c.show(page{Name: "modules", Title: "PKCS#11 modules of " + v.Node, Nav: "/hsm", Crumbs: moduleCrumbs[:1], Data: v})
+	return c.show(page{Name: "modules", Title: "PKCS#11 modules of " + v.Node, Nav: "/hsm", Data: v})
 }
 
 type newModuleView struct {

@@ -40,7 +40,7 @@ func newKeyForm(s *situation.Situation, slot string, types []issuing.KeyType, f 
 	if f.Value("type") == "" {
 		f.Values.Set("type", issuing.DefaultType)
 	}
-	return page{Name: "newkey", Title: "Create key in " + slot, Nav: "/slots", Crumbs: []crumb{{"PKCS#11 slots", "/slots"}, {"Slot " + slot, paths.Slot(slot)}}, Form: f,
+	return page{Name: "newkey", Title: "Create key in " + slot, Nav: "/slots", Crumbs: []crumb{{"Slot " + slot, paths.Slot(slot)}}, Form: f,
 		Data: createKeyView{slot, s.Node, types, newKeyTravels(s.State, slot), keyKinds(s.State.Slots[slot], cluster.NewKeyUse, f.Value("use")), s.State.Escrow.ActiveMaster() != ""}}
 }
 

@@ -63,7 +63,7 @@ func showNewSlot(c *call, f *form) error {
 		}
 		v.Fixed = c.m.Slots.FixedCodes(c.Request().Context(), v.Module)
 	}
-	return c.show(page{Name: "newslot", Title: title, Nav: "/slots", Crumbs: []crumb{{"PKCS#11 slots", "/slots"}}, Form: f, Data: v})
+	return c.show(page{Name: "newslot", Title: title, Nav: "/slots", Form: f, Data: v})
 }
 
 // newSlotFormView proposes the mode that the other nodes have, where the slot is there already. The code and the keys of a

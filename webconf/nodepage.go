@@ -49,7 +49,7 @@ func nodePage(c *call) error {
 		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)}
 	}
 	report, current := c.m.HSMs.Of(c.Request().Context(), name)
-	return c.show(page{Name: "node", Title: "Node " + name, Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Data: newNodeView(c.look(), name, report, current)})
+	return c.show(page{Name: "node", Title: "Node " + name, Nav: "/cluster", Data: newNodeView(c.look(), name, report, current)})
 }
 
 // newNodeView shows the state of modules only if the report is current, and that of applications only if the node is online.

@@ -74,7 +74,7 @@ func packagesPage(c *call) error {
 		return err
 	}
 	v := newPackagesView(c.look(), rows, f, int(min(number, 1e6)))
-	return c.show(page{Name: "packages", Title: "Packages", Nav: "/sync", Crumbs: []crumb{{"Key synchronization", "/sync"}}, Data: v})
+	return c.show(page{Name: "packages", Title: "Packages", Nav: "/sync", Data: v})
 }
 
 func newPackagesView(s *situation.Situation, rows []coverage.PackageView, f coverage.PackageFilter, number int) packagesView {

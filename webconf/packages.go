@@ -61,8 +61,7 @@ func showPackage(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "package", Title: "Package " + v.Row.ID[:min(8, len(v.Row.ID))] + " of slot " + v.Row.Slot, Nav: "/sync",
-		Crumbs: []crumb{{"Key synchronization", "/sync"}}, Form: f, Data: v})
+	return c.show(page{Name: "package", Title: "Package " + v.Row.ID[:min(8, len(v.Row.ID))] + " of slot " + v.Row.Slot, Nav: "/sync", Form: f, Data: v})
 }
 
 func newPackageView(c *call) (packageView, error) {

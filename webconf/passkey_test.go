@@ -61,7 +61,7 @@ func TestPasskeyInABrowser(t *testing.T) {
 	}
 	logout()
 	usePasskey("next=/slots")
-	c.do(chromedp.WaitVisible(chromedp.CSS("nav.side")))
+	c.do(chromedp.WaitReady(chromedp.CSS("nav.side")))
 	if where := evaluate[string](c, "location.pathname"); where != "/slots" {
 		t.Errorf("the passkey leads to %s", where)
 	}
@@ -105,10 +105,10 @@ func TestScripts(t *testing.T) {
 			t.Errorf("%s: policy %q", where, r.header.Get("Content-Security-Policy"))
 		}
 	}
-	if r := b.get("/sync"); r.header.Get("Content-Security-Policy") != callPolicy || strings.Count(r.body, "<script") != 1 || strings.Contains(r.body, `type="password"`) {
+	if r := b.get("/sync"); r.header.Get("Content-Security-Policy") != callPolicy || strings.Count(r.body, "<script") != 2 || strings.Contains(r.body, `type="password"`) {
 		t.Errorf("bringing files: policy %q", r.header.Get("Content-Security-Policy"))
 	}
-	for _, path := range []string{"/account", "/"} {
+	for _, path := range []string{"/account", "/new-slot"} {
 		if r := b.get(path); r.header.Get("Content-Security-Policy") != policy || strings.Contains(r.body, "<script") {
 			t.Errorf("%s: policy %q", path, r.header.Get("Content-Security-Policy"))
 		}

@@ -167,14 +167,14 @@ func showPerson(c *call, p *people.Person, f *form, password string) error {
 		title = "Account " + p.Name
 		v.Password, v.For = password, p.Name
 	}
-	return c.show(page{Name: "person", Title: title, Nav: "/people", Crumbs: []crumb{{"People", "/people"}}, Form: f, Data: v})
+	return c.show(page{Name: "person", Title: title, Nav: "/people", Form: f, Data: v})
 }
 
 // showWaitingPassword shows a password that is good once others have approved it. It is kept nowhere, so
 // this is the only time.
 func showWaitingPassword(c *call, name, password string, err error) error {
 	v := personView{Password: password, For: name, Approval: httperr.Approval(err), Waits: words.Sentence(httperr.Classify(err).Message)}
-	return c.show(page{Name: "person", Title: "Account " + name, Nav: "/people", Crumbs: []crumb{{"People", "/people"}}, Data: v})
+	return c.show(page{Name: "person", Title: "Account " + name, Nav: "/people", Data: v})
 }
 
 func newPerson(c *call) error {
@@ -310,5 +310,5 @@ func newRolesView() rolesView {
 }
 
 func rolesPage(c *call) error {
-	return c.show(page{Name: "roles", Title: "Role permissions", Nav: "/people", Crumbs: []crumb{{"People", "/people"}}, Data: newRolesView()})
+	return c.show(page{Name: "roles", Title: "Role permissions", Nav: "/roles", Data: newRolesView()})
 }

@@ -25,7 +25,7 @@ func meansPage(c *call) error {
 }
 
 func showMeans(c *call, a cluster.Account, f *form) error {
-	return c.show(page{Name: "means", Title: "Login and sessions of " + a.Name, Nav: "/people", Crumbs: []crumb{{"People", "/people"}, {a.Name, paths.Person(a.Name)}}, Form: f, Data: c.means(a, paths.Login(a.Name))})
+	return c.show(page{Name: "means", Title: "Login and sessions of " + a.Name, Nav: "/people", Crumbs: []crumb{{a.Name, paths.Person(a.Name)}}, Form: f, Data: c.means(a, paths.Login(a.Name))})
 }
 
 // unlockPerson lets somebody try passwords again.

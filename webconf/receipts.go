@@ -40,7 +40,7 @@ func receiptPage(c *call) error {
 	told := c.m.State().Packages[r.Package].Receipts[r.Node]
 	v.Serial, v.Brought, v.Unkept = c.m.State().Nodes[r.Node].Serial, told.Brought, told.Unkept
 	return c.show(page{Name: "receipt", Title: "Receipt of " + r.Node, Nav: "/sync",
-		Crumbs: []crumb{{"Key synchronization", "/sync"}, {"Package " + r.Package[:8], paths.Package(r.Package)}}, Data: v})
+		Crumbs: []crumb{{"Package " + r.Package[:8], paths.Package(r.Package)}}, Data: v})
 }
 
 func newReceiptView(r syncpkg.Receipt, jws string) receiptView {

@@ -44,7 +44,7 @@ func showRecover(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "recover", Title: "Recover from a lost majority", Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Form: f, Data: newRecoverView(r, c.actor.Name)})
+	return c.show(page{Name: "recover", Title: "Recover from a lost majority", Nav: "/cluster", Form: f, Data: newRecoverView(r, c.actor.Name)})
 }
 
 // forceRule wants a sentence typed that names all nodes: nobody writes that by mistake, or on the wrong one.

@@ -18,7 +18,7 @@ func recoverPages(v *situation.Situation, text string) (list []page) {
 	}
 	for _, r := range []recovery.Remains{full, {Node: "node1", Obstacle: text}, {Node: "node1", Owner: true, Nodes: full.Nodes[:1]}} {
 		for _, f := range []*form{newForm("force", nil), failed("force", text)} {
-			list = append(list, page{Name: "recover", Title: "Recover from a lost majority", Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Form: f, Data: newRecoverView(r, "alice")})
+			list = append(list, page{Name: "recover", Title: "Recover from a lost majority", Nav: "/cluster", Form: f, Data: newRecoverView(r, "alice")})
 		}
 	}
 	return list

@@ -74,7 +74,7 @@ func newWaitingKeys(slot string, keys []keysync.WaitingKey) waitingKeys {
 func waitingPage(c *call) error { return showWaiting(c, nil) }
 
 func showWaiting(c *call, f *form) error {
-	return c.show(page{Name: "waiting", Title: "Keys awaiting a decision", Nav: "/sync", Crumbs: []crumb{{"Key synchronization", "/sync"}}, Form: f, Data: newWaitingView(c.m.Sync.Waiting())})
+	return c.show(page{Name: "waiting", Title: "Keys awaiting a decision", Nav: "/sync", Form: f, Data: newWaitingView(c.m.Sync.Waiting())})
 }
 
 func newWaitingView(list []keysync.Waiting) waitingView {

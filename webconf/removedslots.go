@@ -84,7 +84,7 @@ func showForget(c *call, f *form) error {
 	if len(v.Removed) == 0 {
 		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
 	}
-	return c.show(page{Name: "forget", Title: "Forget the removed tokens of " + label, Nav: "/slots", Crumbs: []crumb{{"PKCS#11 slots", "/slots"}}, Form: f, Data: v})
+	return c.show(page{Name: "forget", Title: "Forget the removed tokens of " + label, Nav: "/slots", Form: f, Data: v})
 }
 
 func forgetSlot(c *call) error {

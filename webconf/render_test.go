@@ -27,6 +27,12 @@ import (
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
+// draw returns the HTML of a page.
+func (v *views) draw(p page) ([]byte, error) {
+	d, err := v.drawPage(p)
+	return d.html, err
+}
+
 // A drawn page is one page in one state.
 type drawnPage struct {
 	state string
@@ -163,7 +169,7 @@ func auditEntryPages(v *situation.Situation, text string) (list []page) {
 			if err != nil {
 				panic(err)
 			}
-			list = append(list, page{Name: "auditentry", Title: "Entry", Nav: "/audit", Crumbs: []crumb{{"Audit log", "/audit"}}, Data: data})
+			list = append(list, page{Name: "auditentry", Title: "Entry", Nav: "/audit", Data: data})
 		}
 	}
 	return list
@@ -444,8 +450,8 @@ func TestEveryPage(t *testing.T) {
 		for _, m := range iconUse.FindAllSubmatch(html, -1) {
 			icons[string(m[1])] = true
 		}
-		if p.Script != "" { // the one script that the page names is no complaint, and any other is one
-			html = bytes.Replace(html, []byte(`<script src="`+files.url(p.Script)+`" defer></script>`), nil, 1)
+		for _, script := range []string{p.Script, consoleScript} { // any other script is a complaint
+			html = bytes.Replace(html, []byte(`<script src="`+files.url(script)+`" defer></script>`), nil, 1)
 		}
 		for _, complaint := range inspect(string(html)) {
 			t.Errorf("%s, %s: %s", p.Name, p.state, complaint)

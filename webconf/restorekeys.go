@@ -56,7 +56,7 @@ func chooseBackup(c *call, f *form) error {
 }
 
 func showRestoreKeys(c *call, v openedView, f *form) error {
-	return c.show(page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: "/backups", Crumbs: []crumb{{"Backups", "/backups"}}, Form: f, Data: v})
+	return c.show(page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: restorePath, Form: f, Data: v})
 }
 
 // openBackupKeys takes a backup and the recovery code from a form, and leads to what is in it.

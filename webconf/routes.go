@@ -47,7 +47,7 @@ func consoleRoutes() []route {
 func loginRoutes() []route {
 	return []route{
 		{get, "/static/:hash/:file", public, staticFile, none},
-		{post, "/theme", public, setTheme, small},
+		{post, "/theme", public, setPreference, small},
 		{get, "/setup", public, setupPage, none},
 		{post, "/setup", public, setup, small},
 		{get, "/login", public, loginPage, none},

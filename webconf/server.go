@@ -139,25 +139,6 @@ func fileOf[Q any](op api.Op[Q, api.File]) func(*call) error {
 	return func(c *call) error { return c.srv.api.ServeFile(c.Context, c.m, c.actor, op.Operation) }
 }
 
-// What a page may load. policy allows no script at all; scriptPolicy is for the pages that talk to an authenticator or read a key file,
-// and callPolicy for those that send files or keep themselves up to date. On none of them does anybody enter a code or the password of an account.
-const (
-	policy       = "default-src 'none'; style-src 'self'; img-src 'self'; font-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
-	scriptPolicy = policy + "; script-src 'self'"
-	callPolicy   = scriptPolicy + "; connect-src 'self'"
-)
-
-// policyOf is what a page with a script may load.
-func policyOf(script string) string {
-	switch script {
-	case "":
-		return policy
-	case uploadScript, liveScript:
-		return callPolicy
-	}
-	return scriptPolicy
-}
-
 // headers are what browsers are told of every answer.
 func headers() secure.Options {
 	return secure.Options{

@@ -85,7 +85,7 @@ func showSettings(c *call, f *form, said string) error {
 	} else {
 		v.Editing = true
 	}
-	return c.show(page{Name: "settings", Title: "Cluster settings", Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Form: f, Data: v})
+	return c.show(page{Name: "settings", Title: "Cluster settings", Nav: "/cluster/settings", Form: f, Data: v})
 }
 
 // presentSettings is what stands in the form at first: nothing where nothing is set.
@@ -135,7 +135,7 @@ func refusedSettings(c *call, f *form, err error) error {
 		kept := newForm("settings", presentSettings(s))
 		kept.Errors, kept.status = f.Errors, f.status
 		v := newSettingsView(c.m.Name(), s, c.actor)
-		return c.show(page{Name: "settings", Title: "Cluster settings", Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Form: kept, Data: v})
+		return c.show(page{Name: "settings", Title: "Cluster settings", Nav: "/cluster/settings", Form: kept, Data: v})
 	}
 	return showSettings(c, f, "")
 }

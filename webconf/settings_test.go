@@ -55,7 +55,7 @@ func settingsPages(v *situation.Situation, text string) (list []page) {
 						f.fail(key, "%s", text)
 					}
 				}
-				list = append(list, page{Name: "settings", Title: "Cluster settings", Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Form: f, Data: d})
+				list = append(list, page{Name: "settings", Title: "Cluster settings", Nav: "/cluster", Form: f, Data: d})
 			}
 		}
 	}

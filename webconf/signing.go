@@ -67,7 +67,7 @@ func showSigning(c *call, f *form, made *addedClient) error {
 	if f.Of("client") != nil {
 		v.Add = f
 	}
-	return c.show(page{Name: "signing", Title: "Signing clients", Nav: "/applications", Crumbs: []crumb{{"Applications", "/applications"}}, Form: f, Data: v})
+	return c.show(page{Name: "signing", Title: "Signing clients", Nav: signingPath, Form: f, Data: v})
 }
 
 func addSigningClient(c *call) error {

@@ -333,12 +333,8 @@ func TestProblems(t *testing.T) {
 	locked := plainSituation(1, 0, 0)
 	locked.State.Accounts["bob"] = cluster.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
 	backUp(locked.State)
-	if first, more := banner(locked.Problems(), "/people/bob/login"); first != nil || more != 0 || len(locked.Problems()) != 1 {
-		t.Errorf("the page that lifts a lock tells of it twice: %+v and %d more", first, more)
-	}
-	first, more := banner(list, "/cluster")
-	if first == nil || first.Path == "/cluster" || more == 0 {
-		t.Errorf("the banner of the cluster page: %+v and %d more", first, more)
+	if a := attentionOf(locked, locked.Problems(), cluster.Actor{}); a.Alerts != 1 || a.Stale != nil {
+		t.Errorf("with a locked account, the header has %+v", a)
 	}
 }
 

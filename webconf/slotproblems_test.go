@@ -23,17 +23,16 @@ func closeSeat(v *situation.Situation, label, name, mode, by string) {
 	}
 }
 
-// said are the problems of a situation, and what stands beside "Activation" in the menu.
+// said are the problems of a situation, and how many slots are closed.
 func saidOf(v *situation.Situation) (said []string, count string) {
 	for _, p := range v.Problems() {
 		said = append(said, p.Severity+": "+p.Text+" "+p.Path)
 	}
-	for _, m := range menuOf(v, cluster.Actor{}) {
-		if m.Path == "/activate" {
-			count = fmt.Sprint(m.Count, " ", m.Tone)
-		}
+	closed, onPurpose := v.ClosedSeats()
+	if closed == onPurpose {
+		return said, fmt.Sprint(closed, " mute")
 	}
-	return said, count
+	return said, fmt.Sprint(closed, " warn")
 }
 
 // TestClosedSlots: each node tells of the closed slots of all nodes that answer; of those that somebody closed on purpose
@@ -76,9 +75,8 @@ func TestClosedSlots(t *testing.T) {
 		if said, menu := saidOf(v); strings.Join(said, "\n") != strings.Join(c.want, "\n") || menu != c.menu {
 			t.Errorf("%s: %s in the menu, and\n%s\nwant %s, and\n%s", c.name, menu, strings.Join(said, "\n"), c.menu, strings.Join(c.want, "\n"))
 		}
-		banner, more := banner(v.Problems(), "/jobs")
-		if shown := banner != nil; shown != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) || more != 0 {
-			t.Errorf("%s: on other pages stands %+v, and %d more", c.name, banner, more)
+		if a := attentionOf(v, v.Problems(), cluster.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) || a.Alerts > 1 {
+			t.Errorf("%s: the header counts %d alerts", c.name, a.Alerts)
 		}
 	}
 }

@@ -211,7 +211,7 @@ func showSlot(c *call, label string, f *form) error {
 	if slot, known := c.m.State().Slots[label]; known {
 		v.Uses, title = newUsesView(c.m.State(), label, f), slot.Title()
 	}
-	p := page{Name: "slot", Title: "Slot " + title, Nav: "/slots", Crumbs: []crumb{{"PKCS#11 slots", "/slots"}}, Form: f, Data: v}
+	p := page{Name: "slot", Title: "Slot " + title, Nav: "/slots", Form: f, Data: v}
 	return c.show(p)
 }
 

@@ -58,7 +58,7 @@ func waitingPages(v *situation.Situation, text string) []page {
 	var list []page
 	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, cluster.OnApproval, text, 5, v.Now), waitingOf("b", cluster.ByHand, text, 1, v.Now)}, {waitingOf("c", cluster.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
 		for _, f := range []*form{nil, failed("release", text)} {
-			list = append(list, page{Name: "waiting", Title: "Keys awaiting a decision", Nav: "/sync", Crumbs: []crumb{{"Key synchronization", "/sync"}}, Form: f, Data: newWaitingView(l)})
+			list = append(list, page{Name: "waiting", Title: "Keys awaiting a decision", Nav: "/sync", Form: f, Data: newWaitingView(l)})
 		}
 	}
 	return list

@@ -25,7 +25,7 @@ const started cluster.Permission = "started"
 func startRoutes() []route {
 	return slices.Concat(restoreRoutes(), guideRoutes(), []route{
 		{get, "/static/:hash/:file", public, staticFile, none},
-		{post, "/theme", public, setTheme, small},
+		{post, "/theme", public, setPreference, small},
 		{get, "/", public, startPage, none},
 		{post, "/start", public, enterStart, small},
 		{post, "/request", started, startRequest, small},

@@ -307,7 +307,7 @@ func TestStartInABrowser(t *testing.T) {
 		chromedp.WaitVisible(chromedp.ID("next")))
 	look("start-joined")
 	openConsole(c)
-	c.do(chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword), chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.CSS("nav.side")))
+	c.do(chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword), chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 	c.quiet("at the end")
 }
 

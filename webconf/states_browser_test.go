@@ -44,21 +44,21 @@ func TestStatesInABrowser(t *testing.T) {
 			return
 		}
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", policyOf(states[i].script))
+		w.Header().Set("Content-Security-Policy", policyOf(states[i].scripts))
 		w.Write(states[i].html)
 	}))
 	t.Cleanup(site.Close)
 	address := func(i int) string { return fmt.Sprintf("%s/%d", site.URL, i) }
 	for turn, look := range twoLooks {
-		plain := false // the browser shows a plain page
+		plain, shown := false, "" // whether the browser shows a plain page, and its policy
 		for i := turn; i < len(states); i += len(twoLooks) {
 			s := states[i]
-			if plain && s.plain {
+			if plain && s.plain && shown == policyOf(s.scripts) {
 				c.replace(s.html)
 			} else {
 				c.do(chromedp.Navigate(address(i)), chromedp.WaitReady(chromedp.CSS("main")))
 			}
-			plain = s.plain
+			plain, shown = s.plain, policyOf(s.scripts)
 			c.unfold()
 			c.check("state-"+s.name, look)
 		}
@@ -83,9 +83,9 @@ func (c *chromium) replace(html []byte) {
 
 // A drawnState is a page in one state.
 type drawnState struct {
-	name, script string
-	html         []byte
-	plain        bool // it has no script and does not refresh, so it leaves nothing behind in a window
+	name string
+	document
+	plain bool // it has no script of its own and does not refresh, so it leaves nothing behind in a window
 }
 
 // statesToSee draws them: of each template and refused form the first, and each slot in its state.
@@ -157,11 +157,12 @@ func statesToSee(t *testing.T) (states []drawnState) {
 		if slices.ContainsFunc(states, func(s drawnState) bool { return s.name == name }) || p.Name == "slot" && p.Failed() && p.Form.Name != "mode" {
 			continue
 		}
-		html, err := views.draw(p.page)
+		p.Live = false
+		d, err := views.drawPage(p.page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		states = append(states, drawnState{name, p.Script, html, p.Script == "" && !bytes.Contains(html, []byte("http-equiv"))})
+		states = append(states, drawnState{name, d, p.Script == "" && !bytes.Contains(d.html, []byte("http-equiv"))})
 	}
 	return states
 }

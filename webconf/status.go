@@ -38,7 +38,7 @@ func statusPage(c *call) error {
 			s.Waiting++
 		}
 	}
-	return c.show(page{Name: "status", Title: "Status of " + v.Node, Nav: "/", Data: s})
+	return c.show(page{Name: "status", Title: "Status of " + v.Node, Nav: "/", Live: true, Data: s})
 }
 
 func newStatusView(v *situation.Situation) statusView {

@@ -33,7 +33,7 @@ func stolenPages(v *situation.Situation, text string) (list []page) {
 	full.Node = "node2"
 	full.Since, full.By, full.Record = v.Now, "account/"+text, "r"
 	for _, thefts := range [][]coverage.Theft{{full, {Losses: coverage.Losses{Node: "node3"}, Since: v.Now, By: "console/" + text}}, {}} {
-		list = append(list, page{Name: "thefts", Title: "Stolen nodes", Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Data: thefts})
+		list = append(list, page{Name: "thefts", Title: "Stolen nodes", Nav: "/cluster", Data: thefts})
 	}
 	return list
 }

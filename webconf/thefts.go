@@ -12,7 +12,7 @@ import (
 
 // theftsPage lists the compromised keys, until they are dealt with.
 func theftsPage(c *call) error {
-	return c.show(page{Name: "thefts", Title: "Stolen nodes", Nav: "/cluster", Crumbs: []crumb{{"Cluster", "/cluster"}}, Data: c.m.Thefts()})
+	return c.show(page{Name: "thefts", Title: "Stolen nodes", Nav: "/cluster", Data: c.m.Thefts()})
 }
 
 // settleStolen says of one key, or of all of a node, that they are dealt with.

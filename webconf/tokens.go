@@ -65,7 +65,7 @@ func newTokenPage(c *call) error {
 
 func showTokenForm(c *call, f *form) error {
 	s := c.m.State()
-	return c.show(page{Name: "newtoken", Title: "Create API token", Nav: "/account", Crumbs: []crumb{{"Your account", "/account"}},
+	return c.show(page{Name: "newtoken", Title: "Create API token", Nav: "/account",
 		Form: f, Data: newTokenFormView(s, s.Accounts[c.actor.Name])})
 }
 
@@ -103,7 +103,7 @@ func createToken(c *call) error {
 	if v.Approval != "" {
 		v.Waits = words.Sentence(httperr.Classify(err).Message)
 	}
-	return c.show(page{Name: "token", Title: "API token " + token.Name, Nav: "/account", Crumbs: []crumb{{"Your account", "/account"}}, Data: v})
+	return c.show(page{Name: "token", Title: "API token " + token.Name, Nav: "/account", Data: v})
 }
 
 // tokenQuery returns the query that fills in the form again. It has only the form's own fields, and no pasted secret.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/assets"
+	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // views are the templates of all pages, in one set. A copy of the layout and the parts for each page would take 19 MiB.
@@ -26,6 +27,14 @@ var blocks = []string{"head", "lead", "actions", "content"}
 type filled struct {
 	page
 	Head, Lead, Actions, Content template.HTML
+	Scripts                      []string
+	Poll                         int // seconds between live updates; 0: none
+}
+
+// A document is a drawn page, with the scripts that it loads.
+type document struct {
+	html    []byte
+	scripts []string
 }
 
 func newViews(files *static) (*views, error) {
@@ -70,14 +79,23 @@ func (v *views) add(page string, file *template.Template) error {
 	return nil
 }
 
-// draw writes a page as HTML.
-func (v *views) draw(p page) ([]byte, error) {
-	if !slices.Contains(v.pages, p.Name) {
-		return nil, fmt.Errorf("there is no template %q", p.Name)
-	}
+// drawPage writes a page as HTML.
+func (v *views) drawPage(p page) (document, error) {
 	v.cores <- struct{}{}
 	defer func() { <-v.cores }()
+	f, err := v.fill(p)
+	if err != nil {
+		return document{}, err
+	}
+	return v.enclose(f)
+}
+
+// fill draws the blocks of a page.
+func (v *views) fill(p page) (filled, error) {
 	f := filled{page: p}
+	if !slices.Contains(v.pages, p.Name) {
+		return f, fmt.Errorf("there is no template %q", p.Name)
+	}
 	for i, drawn := range []*template.HTML{&f.Head, &f.Lead, &f.Actions, &f.Content} {
 		block := v.set.Lookup(p.Name + "/" + blocks[i])
 		if block == nil {
@@ -85,11 +103,17 @@ func (v *views) draw(p page) ([]byte, error) {
 		}
 		var b strings.Builder
 		if err := block.Execute(&b, p); err != nil {
-			return nil, err
+			return f, err
 		}
 		*drawn = template.HTML(b.String()) // escaped by the same package, which refuses a template that ends inside a tag
 	}
+	return f, nil
+}
+
+// enclose draws the layout around the blocks.
+func (v *views) enclose(f filled) (document, error) {
+	f.chooseScripts()
 	var b bytes.Buffer
 	err := v.set.ExecuteTemplate(&b, "layout", f)
-	return b.Bytes(), err
+	return document{words.InZone(b.Bytes(), f.zone), f.Scripts}, err
 }

@@ -69,7 +69,7 @@ func dateTag(t time.Time) template.HTML {
 
 // clockTag shows the time of day, for the lines of a log.
 func clockTag(t time.Time) template.HTML {
-	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, t.UTC().Format(time.RFC3339Nano), Absolute(t), t.UTC().Format("15:04:05")))
+	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, t.UTC().Format(time.RFC3339Nano), Absolute(t), t.UTC().Format("15:04:05 UTC")))
 }
 
 // size is a number of bytes for people.

@@ -1,0 +1,71 @@
+package webconf
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// A frame is what surrounds every page.
+type frame struct {
+	Node    string
+	Cluster string
+	Account string // empty when nobody is logged in
+	Theme   string // "light", "dark" or "" for what the system has
+	Back    string // the path of this page
+	Nodes   []nodeLink
+	Menu    []section // nil for people who may see nothing of the cluster
+	Notes   []string
+	Undone  []string // warnings about what the last action left undone
+
+	attention
+
+	zone  *time.Location                        // in which times are shown; nil: UTC
+	may   func(cluster.Permission, string) bool // nil: nothing
+	state *cluster.State                        // nil where nobody is logged in
+}
+
+// May reports whether the person has a permission, for a slot where it is about one. What they may not do is not offered.
+func (f frame) May(permission string, slot ...string) (bool, error) {
+	p, label := cluster.Permission(permission), cluster.AnySlot
+	if err := cluster.CheckPermission(p); err != nil { // a mistake in a template
+		return false, err
+	}
+	if len(slot) > 0 {
+		label = slot[0]
+	}
+	return f.may != nil && f.may(p, label), nil
+}
+
+// InUTC reports whether times are shown in UTC.
+func (f frame) InUTC() bool { return f.zone == nil }
+
+// frame gathers what surrounds a page. People who are not logged in see only the name of the cluster.
+func (c *call) frame(p page) frame {
+	f := frame{Node: c.srv.node.Name(), Theme: c.theme(), zone: c.zone(), Back: c.Request().URL.RequestURI()}
+	if c.Request().Method != http.MethodGet {
+		f.Back = "/"
+	}
+	if c.m == nil {
+		return f
+	}
+	f.Cluster = c.m.State().Cluster.Name
+	if c.actor.Kind == "" {
+		return f
+	}
+	f.Account, f.Notes, f.Undone, f.may = c.actor.Name, c.flashes(notes), c.flashes(warnings), c.may
+	if c.m.StillMember() == nil && f.may(cluster.MayView, cluster.AnySlot) { // not with a temporary password, or without a role
+		f.surround(c.look(), p, c.Request().URL.EscapedPath())
+	}
+	return f
+}
+
+// surround fills in what a person who may view the cluster sees around the page at a path.
+func (f *frame) surround(v *situation.Situation, p page, here string) {
+	problems := v.Problems()
+	f.state, f.Menu = v.State, menu
+	f.attention = attentionOf(v, problems, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
+	f.Nodes = nodeLinks(v, nodeMarks(v, problems), p, here)
+}

@@ -1,0 +1,123 @@
+package webconf
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// A section is an entry of the menu. It leads to its first tab.
+type section struct {
+	Text, Icon string
+	Tabs       []tab
+}
+
+// A tab is the main page about one kind of object. Other pages name it in page.Nav.
+type tab struct {
+	Text, Path string
+	template   string             // of its own page
+	guide      string             // for it and the pages below it
+	needs      cluster.Permission // of its route
+}
+
+// menu is the navigation.
+var menu = []section{
+	{"Overview", "status", []tab{
+		{"Overview", "/", "status", "console", cluster.MayView},
+	}},
+	{"Keys", "key", []tab{
+		{"Coverage", "/coverage", "coverage", "key-coverage", cluster.MayView},
+		{"Synchronization", "/sync", "sync", "synchronize-keys", cluster.MayView},
+		{"Destroyed", "/coverage/destroyed", "destroyed", "keys-and-certificates", cluster.MayView},
+	}},
+	{"Slots", "slots", []tab{
+		{"Slots", "/slots", "slots", "slots-and-codes", cluster.MayView},
+		{"Activation", "/activate", "activate", "after-a-power-cut", cluster.MayView},
+		{"Code holders", "/custody", "custody", "m-of-n", cluster.MayView},
+	}},
+	{"Applications", "apps", []tab{
+		{"Applications", "/applications", "applications", "applications", cluster.MayView},
+		{"Signing clients", signingPath, "signing", "signing-requests", cluster.MayView},
+	}},
+	{"Backups", "package", []tab{
+		{"Backups", paths.Backups, "backups", "backups", cluster.MayView},
+		{"Restore", restorePath, "restorekeys", "restore-keys", cluster.MaySynchronize},
+		{"Drills", paths.Drills, "drill", "backups", cluster.MayDrill},
+		{"Escrow", paths.Escrow, "escrow", "escrow", cluster.MayView},
+		{"Smart cards", cardsPath, "cards", "smart-cards", cluster.MayView},
+	}},
+	{"Cluster", "cluster", []tab{
+		{"Nodes", "/cluster", "cluster", "set-up-a-cluster", cluster.MayView},
+		{"HSMs", "/hsm", "hsm", "which-hsms", cluster.MayView},
+		{"Trust", "/identity", "identity", "trust", cluster.MayView},
+		{"Restart forecast", "/restart", "restart", "after-a-power-cut", cluster.MayView},
+		{"Notifications", paths.Notifications, "notifications", "notifications", cluster.MayView},
+		{"Settings", "/cluster/settings", "settings", "cluster-settings", cluster.MayView},
+	}},
+	{"Access", "people", []tab{
+		{"People", "/people", "people", "people-and-approvals", cluster.MayView},
+		{"Roles", "/roles", "roles", "people-and-approvals", cluster.MayView},
+		{"Policies", "/policies", "policies", "people-and-approvals", cluster.MayView},
+	}},
+	{"Audit log", "audit", []tab{
+		{"Audit log", "/audit", "audit", "audit", cluster.MayView},
+	}},
+}
+
+// headerTabs are reached from the header, and are in no section.
+var headerTabs = []tab{
+	{"Approvals", "/approvals", "approvals", "people-and-approvals", cluster.MayView},
+	{"Jobs", "/jobs", "jobs", "console", cluster.MayView},
+	{"Your account", "/account", "account", "logging-in", loggedIn},
+}
+
+// locate returns the tab with a path, and its section.
+func locate(path string) (section, tab) {
+	for _, s := range append(slices.Clip(menu), section{Tabs: headerTabs}) {
+		if i := slices.IndexFunc(s.Tabs, func(t tab) bool { return t.Path == path }); i >= 0 {
+			return s, s.Tabs[i]
+		}
+	}
+	return section{}, tab{}
+}
+
+// Section is the entry of the menu that the page belongs to.
+func (p page) Section() string {
+	s, _ := locate(p.Nav)
+	return s.Text
+}
+
+// Tabs are those of the page's section that the person may open, if the page is one of them.
+func (p page) Tabs() []tab {
+	s, t := locate(p.Nav)
+	if t.template != p.Name || len(p.Crumbs) > 0 || s.Text == "" || len(s.Tabs) < 2 || p.may == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.Tabs), func(t tab) bool { return !p.may(t.needs, cluster.AnySlot) })
+}
+
+// A crumb is one step of the way to a page.
+type crumb struct{ Text, Path string }
+
+// Way leads to a page below a tab: the tab, and then the page's Crumbs.
+func (p page) Way() []crumb {
+	_, t := locate(p.Nav)
+	if t.Path == "" || t.template == p.Name && len(p.Crumbs) == 0 {
+		return p.Crumbs
+	}
+	return append([]crumb{{t.Text, t.Path}}, p.Crumbs...)
+}
+
+// GuidePath is the address of the guide that explains the page, or empty.
+func (p page) GuidePath() string {
+	guide := p.Guide
+	if guide == "" {
+		_, t := locate(p.Nav)
+		guide = t.guide
+	}
+	if guide == "" {
+		return ""
+	}
+	return "/guides/" + guide
+}

@@ -1,0 +1,71 @@
+package webconf
+
+import (
+	"net/http"
+	"regexp"
+	"time"
+
+	"github.com/labstack/echo/v4"
+)
+
+// Preferences are about a screen and not about an account, so the browser keeps them.
+const (
+	themeCookie = "__Host-keyferry-theme"
+	utcCookie   = "__Host-keyferry-utc"
+	zoneCookie  = "__Host-keyferry-zone" // set by console.js, so that pages without scripts show local time too
+)
+
+func (c *call) cookie(name string) string {
+	cookie, err := c.Cookie(name)
+	if err != nil {
+		return ""
+	}
+	return cookie.Value
+}
+
+// remember sets a preference, or deletes it if the value is empty.
+func (c *call) remember(name, value string) {
+	cookie := &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: 365 * 24 * 3600, Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode}
+	if value == "" {
+		cookie.MaxAge = -1
+	}
+	c.SetCookie(cookie)
+}
+
+// theme is what this browser has chosen.
+func (c *call) theme() string {
+	if theme := c.cookie(themeCookie); theme == "light" || theme == "dark" {
+		return theme
+	}
+	return ""
+}
+
+var zoneName = regexp.MustCompile(`^[A-Z][A-Za-z0-9_+-]{0,30}(/[A-Za-z0-9_+-]{1,30}){1,2}$`)
+
+// zone returns the browser's time zone. It is nil if the person prefers UTC, or this machine does not know the zone.
+func (c *call) zone() *time.Location {
+	name := c.cookie(zoneCookie)
+	if c.cookie(utcCookie) != "" || !zoneName.MatchString(name) {
+		return nil
+	}
+	zone, _ := time.LoadLocation(name) // times always name their zone, so UTC misleads nobody
+	return zone
+}
+
+// setPreference changes the theme or the time zone.
+func setPreference(c *call) error {
+	f := c.readForm("theme")
+	switch theme, times := f.text("theme"), f.text("times"); {
+	case theme == "light", theme == "dark":
+		c.remember(themeCookie, theme)
+	case theme == "system":
+		c.remember(themeCookie, "")
+	case times == "utc":
+		c.remember(utcCookie, "yes")
+	case times == "local":
+		c.remember(utcCookie, "")
+	default:
+		return echo.NewHTTPError(http.StatusBadRequest, "the theme must be light, dark or system")
+	}
+	return c.redirect(localPath(f.Values.Get("back")))
+}

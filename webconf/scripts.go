@@ -1,0 +1,50 @@
+package webconf
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// consoleScript adds live updates, copy buttons and "select all".
+const consoleScript = "console.js"
+
+// What a page may load. policy allows no script at all; scriptPolicy is for the pages that talk to an authenticator or read a key file,
+// and callPolicy for those with consoleScript. On none of them does anybody enter a code or the password of an account.
+const (
+	policy       = "default-src 'none'; style-src 'self'; img-src 'self'; font-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+	scriptPolicy = policy + "; script-src 'self'"
+	callPolicy   = scriptPolicy + "; connect-src 'self'"
+)
+
+// policyOf returns the content security policy of a page with these scripts.
+func policyOf(scripts []string) string {
+	switch {
+	case slices.Contains(scripts, consoleScript), slices.Contains(scripts, uploadScript):
+		return callPolicy
+	case len(scripts) > 0:
+		return scriptPolicy
+	}
+	return policy
+}
+
+// chooseScripts gives a page its own script, and consoleScript unless it takes a secret. That is read from the drawn page,
+// so a new form cannot forget to declare it.
+func (f *filled) chooseScripts() {
+	if f.Script != "" {
+		f.Scripts = []string{f.Script}
+	}
+	if f.Account == "" || f.takesSecret() || f.Script != "" && f.Script != uploadScript {
+		return
+	}
+	f.Scripts = append(f.Scripts, consoleScript)
+	if f.Live {
+		f.Poll = cmp.Or(f.Refresh, pollSeconds)
+	}
+}
+
+// takesSecret reports whether the page has a field for a password or a code. Text from people cannot match, because its quotes are escaped.
+func (f *filled) takesSecret() bool {
+	html := string(f.Lead + f.Actions + f.Content)
+	return strings.Contains(html, `type="password"`) || strings.Contains(html, `name="code"`)
+}
