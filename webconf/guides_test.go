@@ -57,6 +57,13 @@ var frameScript = regexp.MustCompile(`<script src="/static/[^"]+" defer></script
 // TestLinksToGuides reads the sources, because no fixture reaches every branch that links to a guide.
 func TestLinksToGuides(t *testing.T) {
 	t.Parallel()
+	for _, s := range append(slices.Clip(menu), section{Tabs: headerTabs}) {
+		for _, tab := range s.Tabs {
+			if err := checkGuide(tab.guide); err != nil && tab.guide != "" {
+				t.Errorf("tab %s: %v", tab.Text, err)
+			}
+		}
+	}
 	link := regexp.MustCompile(`(?:"/guides/|\bGuide(?::| =) +")([\w/-]+(?:#[\w-]+)?)"`)
 	for dir, pattern := range map[fs.FS]string{assets.Templates(): "*.html", os.DirFS("."): "*.go", os.DirFS("situation"): "*.go", os.DirFS("paths"): "*.go"} {
 		names, err := fs.Glob(dir, pattern)
