@@ -233,7 +233,7 @@ func (c *CreateAPIToken) apply(s *State, m Meta) error {
 	return nil
 }
 
-// RevokeAPIToken ends a token, also one that waits for approval. Its owner may do that, the token itself, and whoever manages accounts.
+// RevokeAPIToken ends a token, also one that waits for approval. Its owner may do that, the token itself, and anyone who manages accounts.
 type RevokeAPIToken struct {
 	Account string `json:"account"`
 	ID      string `json:"id"`

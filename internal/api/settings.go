@@ -5,7 +5,7 @@ import (
 	"github.com/keyferry/keyferry/node/settings"
 )
 
-// GetSettings returns the settings that apply to all nodes, and the lease of whoever is changing them.
+// GetSettings returns the settings that apply to all nodes, and the lease of the person who is changing them.
 var GetSettings = declare[settings.View](Spec{
 	Name: "GetSettings", Summary: "Get the settings of the cluster",
 	Method: get, Path: "/cluster/settings", May: cluster.MayView, Reach: Network,

@@ -54,7 +54,9 @@ func decodeJSON(c *call, body []byte, v any) error {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil
 	}
-	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(body, new(json.RawMessage))); ok {
+	var copied json.RawMessage
+	defer func() { clear(copied) }() // it may hold codes
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(body, &copied)); ok {
 		return httperr.Invalid("the body is malformed at byte %d: send one JSON object, in UTF-8", syntax.Offset)
 	}
 	d := json.NewDecoder(bytes.NewReader(body))

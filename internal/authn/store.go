@@ -116,7 +116,7 @@ func (s *Session[T]) Flashes(kind string) []string {
 // backgroundHeader marks a request by a page that keeps itself up to date.
 const backgroundHeader = "Keyferry-Live"
 
-// IsBackground reports whether a page made the request by itself. Such a request does not keep a session from
+// IsBackground reports whether a page made the request automatically. Such a request does not keep a session from
 // ending, or a screen that nobody sits at would stay logged in.
 func IsBackground(r *http.Request) bool {
 	return r.Header.Get(backgroundHeader) != "" || strings.Contains(r.Header.Get("Accept"), "text/event-stream")

@@ -168,7 +168,7 @@ func refuseSecret(name string) error {
 	return nil
 }
 
-// ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Whoever manages
+// ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Anyone who manages
 // accounts gets all of them, any other person their own, and any other token only itself.
 func ListTokens(s *cluster.State, actor cluster.Actor, node string, now time.Time) []Token {
 	all := cluster.Authorize(s, actor, node, cluster.MayManageAccounts, "") == nil
