@@ -1,0 +1,93 @@
+package webconf
+
+import (
+	"fmt"
+	"html/template"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+)
+
+// TestScriptInABrowser runs console.js in the real layout, around content that the test changes.
+func TestScriptInABrowser(t *testing.T) {
+	t.Parallel()
+	c := newChromium(t)
+	files, err := newStatic()
+	if err != nil {
+		t.Fatal(err)
+	}
+	views, err := newViews(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var content, zone atomic.Value
+	var down atomic.Bool
+	show := func(state, extra string, keys ...string) {
+		rows := ""
+		for _, key := range keys {
+			rows += fmt.Sprintf(`<tr><td><input type="checkbox" name="key" value="%s"></td><td>%[1]s</td></tr>`, key)
+		}
+		content.Store(template.HTML(`<p id="state">` + state + `</p><code class="copy">pkcs11:object=a%20b</code><details id="more"><summary>More</summary>` + state + `</details>` +
+			`<form method="post" action="/"><table><thead><tr><th class="pick"></th><th>Key</th></tr></thead><tbody>` + rows + `</tbody></table></form>` + extra))
+	}
+	site := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if f, ok := files.files[path.Base(r.URL.Path)]; ok {
+			w.Header().Set("Content-Type", f.kind)
+			w.Write(f.plain)
+			return
+		}
+		if cookie, err := r.Cookie(zoneCookie); err == nil {
+			zone.Store(cookie.Value)
+		}
+		d, err := views.enclose(filled{page: page{Title: "Keys", Live: true, Refresh: 1, frame: frame{Account: "alice", Menu: menu}}, Content: content.Load().(template.HTML)})
+		if err != nil || down.Load() {
+			http.Error(w, fmt.Sprint(err), http.StatusBadGateway)
+			return
+		}
+		w.Header().Set("Content-Security-Policy", policyOf(d.scripts))
+		w.Write(d.html)
+	}))
+	t.Cleanup(site.Close)
+	until := func(condition string) {
+		t.Helper()
+		eventually(t, condition, func() bool {
+			holds, _ := chromedp.Run(c.ctx, chromedp.Evaluate[bool](condition)) // fails while the page is loaded again
+			return holds
+		})
+	}
+	const ticked, status = `[...document.querySelectorAll("[name=key]:checked")].map(box => box.value).join()`, `document.getElementById("live-status").textContent`
+
+	if _, err := chromedp.Call(c.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Europe/Berlin"}); err != nil {
+		t.Fatal(err)
+	}
+	show("first", "", "b", "c")
+	c.do(chromedp.EmulateViewport(390, 800), chromedp.Navigate(site.URL), chromedp.Click(chromedp.CSS("#more summary")))
+	show("second", "", "b", "c", "d")
+	until(`state.textContent == "second" && more.open && more.textContent == "Moresecond" && document.querySelectorAll("tbody tr").length == 3`)
+	if zone.Load() != "Europe/Berlin" {
+		t.Errorf("the browser's zone arrives as %v", zone.Load())
+	}
+
+	evaluate[chromedp.Void](c, `navigator.clipboard.writeText = async (text) => { window.copied = text }; undefined`) // a headless browser has no clipboard
+	c.do(chromedp.Click(chromedp.CSS(".copier")), chromedp.Click(chromedp.CSS("input.all")))
+	until(`window.copied == "pkcs11:object=a%20b" && ` + ticked + ` == "b,c,d"`)
+
+	// Rows move while some are ticked. The ticks must not come to mean other keys.
+	show("third", "", "a", "b", "c")
+	until(`state.textContent == "third" && ` + status + `.includes("while you are using it") && ` + ticked + ` == "b,c,d"`)
+
+	down.Store(true)
+	until(status + `.includes("no longer up to date")`)
+	down.Store(false)
+
+	show("fourth", `<input type="password">`)
+	until(`state.textContent == "fourth" && document.scripts.length == 0`)
+
+	until(`!menu.checkVisibility()`)
+	c.do(chromedp.Click(chromedp.CSS(".opener")), chromedp.WaitVisible(chromedp.CSS(`#menu a[href="/slots"]`)))
+}
