@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"unsafe"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/idlegc"
 	"golang.org/x/sys/unix"
 )
 
@@ -46,6 +48,7 @@ func Main() error {
 	if err := lock(); err != nil {
 		return err
 	}
+	go idlegc.Run(context.Background())
 	return serve(conn, newWorker())
 }
 

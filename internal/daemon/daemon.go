@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/idlegc"
 	"github.com/keyferry/keyferry/internal/support"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
@@ -91,6 +92,7 @@ func Run(ctx context.Context, opts Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go d.webCert.Watch(ctx)
+	go idlegc.Run(ctx)
 	return d.listen(ctx, hangup)
 }
 

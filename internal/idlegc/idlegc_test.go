@@ -1,0 +1,27 @@
+package idlegc
+
+import (
+	"runtime/debug"
+	"runtime/metrics"
+	"testing"
+)
+
+var garbage []byte
+
+func TestAdjust(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(busyPercent))
+	var p pacer
+	for _, step := range []struct{ allocate, want int }{{2 * idleMost, busyPercent}, {0, idlePercent}, {idleMost / 4, idlePercent}, {2 * idleMost, busyPercent}} {
+		garbage = make([]byte, step.allocate)
+		p.adjust()
+		sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		if metrics.Read(sample); int(sample[0].Value.Uint64()) != step.want {
+			t.Errorf("after %d bytes, GOGC is %d, want %d", step.allocate, sample[0].Value.Uint64(), step.want)
+		}
+	}
+}
+
+func TestRunRespectsGOGC(t *testing.T) {
+	t.Setenv("GOGC", "200")
+	Run(t.Context()) // returns at once, or the test times out
+}
