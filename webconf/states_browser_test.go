@@ -35,7 +35,7 @@ func TestStatesInABrowser(t *testing.T) {
 		if f, ok := files.files[path.Base(r.URL.Path)]; ok {
 			w.Header().Set("Content-Type", f.kind)
 			w.Header().Set("Cache-Control", "max-age=3600")
-			w.Write(f.plain)
+			w.Write(f.plain())
 			return
 		}
 		i, err := strconv.Atoi(path.Base(r.URL.Path))

@@ -16,7 +16,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// static is what browsers fetch beside pages, held in memory and compressed at first use. The address contains
+// static is what browsers fetch beside pages, copied to the heap and compressed at first use. The address contains
 // a hash of all of it, so browsers may keep it for ever.
 type static struct {
 	hash  string
@@ -25,7 +25,7 @@ type static struct {
 
 type staticContent struct {
 	kind   string
-	plain  []byte
+	plain  func() []byte
 	zipped func() []byte // returns nil where that saves nothing
 }
 
@@ -43,19 +43,24 @@ func newStatic() (*static, error) {
 		}
 		sum.Write([]byte(name + "\x00" + strconv.Itoa(len(b)) + "\x00"))
 		sum.Write(b)
-		s.files[name] = newContent(name, b)
+		s.files[name] = newContent(files, name)
 		return nil
 	})
 	s.hash = hex.EncodeToString(sum.Sum(nil))[:12]
 	return s, err
 }
 
-func newContent(name string, b []byte) staticContent {
-	return staticContent{kind: kinds[path.Ext(name)], plain: b, zipped: sync.OnceValue(func() []byte {
+func newContent(files fs.FS, name string) staticContent {
+	plain := sync.OnceValue(func() []byte {
+		b, _ := fs.ReadFile(files, name) // it is embedded, and newStatic has read it
+		return b
+	})
+	return staticContent{kind: kinds[path.Ext(name)], plain: plain, zipped: sync.OnceValue(func() []byte {
 		if path.Ext(name) == ".woff2" { // compressed in itself
 			return nil
 		}
 		var z bytes.Buffer
+		b := plain()
 		w, _ := gzip.NewWriterLevel(&z, gzip.BestCompression) // the level is right
 		w.Write(b)
 		w.Close()
@@ -87,7 +92,7 @@ func staticFile(c *call) error {
 	if c.Param("hash") == s.hash {
 		h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
-	body := f.plain
+	body := f.plain()
 	if strings.Contains(c.Request().Header.Get("Accept-Encoding"), "gzip") && f.zipped() != nil {
 		h.Set("Content-Encoding", "gzip")
 		body = f.zipped()
