@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm/worker"
@@ -28,6 +29,9 @@ type app struct {
 func newApp(in io.Reader, out, err io.Writer) *app { return &app{in: in, out: out, err: err} }
 
 func (a *app) run(ctx context.Context, args []string) error {
+	if slices.Equal(args, []string{workerCommand().Use}) { // a worker would keep the table of commands in its memory
+		return worker.Main()
+	}
 	root := a.root()
 	root.SetArgs(args)
 	return root.ExecuteContext(ctx)
