@@ -20,10 +20,12 @@ const (
 	NoteStays          = "cluster.stay"    // a node that was left behind goes on with its generation of the cluster
 	NoteVoteMoved      = "node.vote-moved" // a node was away for long, and another one votes in its place
 	NoteForged         = "node.forged"     // the log has a command in a node's name that it did not send
+
+	NoteForwarded = "session.forward" // a person who is logged in on another node sent a form to this one; since protocol 4
 )
 
 var noteActs = []string{NoteLogin, NoteLogout, NoteLoginRefused, NoteLocked, NoteShareEntered, NoteShareRefused, NoteShareExpired,
-	NoteCodeDiffers, NoteAuditDiffers, NoteSyslogGap, NotePackageRefused, NoteStays, NoteVoteMoved, NoteForged}
+	NoteCodeDiffers, NoteAuditDiffers, NoteSyslogGap, NotePackageRefused, NoteStays, NoteVoteMoved, NoteForged, NoteForwarded}
 
 // RecordNote writes an entry about something that happened on the reporting node and that no other
 // command tells of. The node vouches for who did it, as it does for the people logged in on it: so a note

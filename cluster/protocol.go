@@ -28,6 +28,7 @@ const (
 	protocolGuards    = 3 // votes and requests end with their node, and tokens wait to take part: see vouch.go, guards.go
 	protocolRestore   = 4 // a restore keeps the guards of slots and the purposes of keys, and suspends signing clients: see lost.go
 	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see former.go, widening.go
+	protocolForward   = 4 // there is NoteForwarded
 )
 
 // Protocol is the highest Protocol that all members follow; 0 while there are none. It never goes down.
@@ -84,6 +85,10 @@ func protocol(cmd Command) int {
 	case *PutAccount:
 		if slices.ContainsFunc(c.Roles, func(r RoleGrant) bool { return r.Role == BackupOperator }) {
 			need = max(need, protocolOperator)
+		}
+	case *RecordNote:
+		if c.Act == NoteForwarded {
+			need = max(need, protocolForward)
 		}
 	case *SetPolicy:
 		need = max(need, actsSince[c.Act])

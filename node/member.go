@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/apps"
@@ -62,6 +63,7 @@ type Member struct {
 	Backups   *backups.Backups
 	Restores  *restore.Restores
 	HSMs      *hsms.HSMs
+	Forward   *forward.Peer
 
 	node     *Node
 	replica  *cluster.Cluster // Cluster, with the methods that its interface cannot gain
@@ -133,6 +135,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 	m.Backups = backups.New(m.host, aroundBackups(m))
 	m.Restores = restore.New(m.host, aroundRestores(m))
 	m.HSMs = hsms.New(m.host, m.Peers, m.ownHSMs)
+	m.Forward = forward.New(m.host, aroundForward(m))
 	if rec.Complete {
 		if err := id.complete(); err != nil { // not rec, which is from before the TLS certificate was made
 			m.link.Close()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,6 +39,8 @@ type Config struct {
 	WebURL      string // https URL of its WebConf
 
 	PasskeyDomain string // of which passkeys are; empty: none
+
+	RefuseForwarded bool // people who are logged in on other nodes cannot use this one
 
 	Modules     []ModuleConfig
 	Libraries   []libraries.Listed // of which people may register modules, besides those in the usual places
@@ -110,6 +113,7 @@ type Node struct {
 
 	started   time.Time
 	reporter  atomic.Pointer[notify.Reporter]
+	console   atomic.Pointer[http.Handler] // for forwarded requests
 	registry  *modules.Registry
 	entrance  *Entrance
 	codes     *startCodes

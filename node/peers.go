@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -82,6 +83,8 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+escrow.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Escrow.Serve(w, r) })
 	mux.HandleFunc("GET "+custody.SharesPath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeNeeds(w, r) })
 	mux.HandleFunc("POST "+custody.SharesPath, func(w http.ResponseWriter, r *http.Request) { p.m.Custody.ServeShares(w, r) })
+	mux.HandleFunc("GET "+forward.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Forward.ServeKey(w, r) })
+	mux.HandleFunc("POST "+forward.Path, func(w http.ResponseWriter, r *http.Request) { p.m.Forward.Serve(w, r) })
 	return p.onceReady(p.caughtUp(mux))
 }
 

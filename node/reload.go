@@ -27,7 +27,7 @@ type reloadable struct {
 	last Reloaded
 }
 
-// Reconfigure takes the destinations of backups and the ways to restart applications from cfg, and ignores the rest.
+// Reconfigure takes the destinations of backups, the ways to restart applications and RefuseForwarded from cfg, and ignores the rest.
 func (n *Node) Reconfigure(cfg Config) {
 	n.reloadable.mu.Lock()
 	n.reloadable.cfg = cfg

@@ -3,14 +3,13 @@ package custody
 import (
 	"context"
 	"crypto/hpke"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"io"
-	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/once"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -25,9 +24,8 @@ type handover struct {
 	Slot    string        `json:"slot,omitempty"` // of a code
 	Age     time.Duration `json:"age,omitempty"`  // of a code: how long ago it was entered; clocks may differ
 	Actor   cluster.Actor `json:"actor"`
-	Nonce   []byte        `json:"nonce"`
-	Expires time.Time     `json:"expires"`
-	Sealed  []byte        `json:"sealed,omitempty"`
+	once.Stamp
+	Sealed []byte `json:"sealed,omitempty"`
 }
 
 const (
@@ -35,13 +33,9 @@ const (
 	handShares = "shares"
 
 	// handoverLife is how long a handover is good: an activation ends within that or is given up.
-	handoverLife = 2 * time.Minute
-	// handoverSkew is how far the clocks of two nodes may differ.
-	handoverSkew = 5 * time.Minute
+	handoverLife = once.Life
 	// maxHandover bounds one: shares of two splits for each of 1,000 slots.
 	maxHandover = 1 << 20
-	// mostHandovers bounds those that are remembered so that none is taken twice.
-	mostHandovers = 10_000
 )
 
 // info is what a handover is bound to: all of it but the secret.
@@ -69,8 +63,7 @@ func (t *handovers) seal(h handover, secret []byte) (handover, error) {
 	if h.Actor.Kind == cluster.ByConsole { // root of this node is not root of the other
 		h.Actor.Name = consoleOf(h.Actor.Name, t.h.Name())
 	}
-	h.Cluster, h.From, h.Nonce, h.Expires = t.h.State().Cluster.ID, t.h.Name(), make([]byte, 16), time.Now().UTC().Add(handoverLife).Truncate(time.Second)
-	rand.Read(h.Nonce)
+	h.Cluster, h.From, h.Stamp = t.h.State().Cluster.ID, t.h.Name(), once.NewStamp()
 	info, err := h.info()
 	if err != nil {
 		return h, err
@@ -92,32 +85,7 @@ type handovers struct {
 	peers     Peers
 	sealing   func() (hpke.PrivateKey, error)
 	sealingOf func(node string) (hpke.PublicKey, error)
-
-	mu   sync.Mutex
-	seen map[string]time.Time // nonce -> when it has expired
-}
-
-// once tells whether a handover is new.
-func (t *handovers) once(h handover, now time.Time) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.seen == nil {
-		t.seen = map[string]time.Time{}
-	}
-	for nonce, until := range t.seen {
-		if now.After(until) {
-			delete(t.seen, nonce)
-		}
-	}
-	key := h.From + " " + string(h.Nonce)
-	if _, again := t.seen[key]; again {
-		return acts.Refuse("this was handed over before")
-	}
-	if len(t.seen) >= mostHandovers {
-		return acts.Refuse("too many codes are being sent: try again in a moment")
-	}
-	t.seen[key] = h.Expires.Add(handoverSkew)
-	return nil
+	seen      once.Seen
 }
 
 // read takes what another node hands over. from is who it is by its certificates.
@@ -141,7 +109,7 @@ func (t *handovers) read(from, kind string, body io.Reader) (h handover, secret 
 	if secret, err = hpke.Open(key, hpke.HKDFSHA512(), hpke.AES256GCM(), info, h.Sealed); err != nil {
 		return h, nil, acts.Refuse("the codes from node %s cannot be decrypted: they are for another key, or were changed on the way", from)
 	}
-	if err := t.once(h, time.Now()); err != nil {
+	if err := t.seen.Add(from, h.Stamp, time.Now()); err != nil {
 		clear(secret)
 		return h, nil, err
 	}
@@ -153,16 +121,12 @@ func (h handover) check(clusterID, from, to, kind string, now time.Time) error {
 	switch {
 	case h.Kind != kind, h.Cluster != clusterID, h.To != to, from == "", h.From != from:
 		return acts.Refuse("the handover is for another node, cluster or purpose")
-	case len(h.Nonce) != 16, len(h.Sealed) == 0, len(h.Slot) > 64, h.Age < 0, h.Age > handoverLife:
+	case len(h.Sealed) == 0, len(h.Slot) > 64, h.Age < 0, h.Age > handoverLife:
 		return acts.Refuse("the handover is not well-formed")
-	case now.After(h.Expires.Add(handoverSkew)):
-		return acts.Refuse("the codes have expired on the way: check the clocks of the nodes")
-	case h.Expires.After(now.Add(handoverLife + handoverSkew)):
-		return acts.Refuse("the codes are valid for too long: check the clocks of the nodes")
 	case h.Actor.Kind != cluster.ByAccount && h.Actor.Kind != cluster.ByConsole:
 		return acts.Refuse("only people can send codes")
 	}
-	return nil
+	return h.Check(now)
 }
 
 // peerAnswer is what a node says to another that asked it to do something.

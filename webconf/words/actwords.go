@@ -113,6 +113,7 @@ var actWords = map[string]string{
 	"audit.differs":     "Audit log differs from the signed one",
 	"cluster.stay":      "Node continues although it was left behind",
 	"syslog.gap":        "Entries deleted before they were sent to syslog",
+	"session.forward":   "Sent a form through another node",
 	"session.begin":     "Logged in",
 	"session.end":       "Session ended",
 	"session.refused":   "Login refused",

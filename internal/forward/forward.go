@@ -1,0 +1,135 @@
+// Package forward carries a request to the console from the node where a person is logged in to another node, the target,
+// and brings the answer back.
+//
+// The node of the login vouches for who is logged in, and for nothing else: the target checks the login and the permission against
+// its own state. The node of the login in turn believes nothing of the answer: see Confine.
+package forward
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/hpke"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"github.com/keyferry/keyferry/internal/once"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// Path is the route between nodes. GET asks for the sealing key, and POST carries a request.
+const Path = "/node/v1/forward"
+
+// A Peer is one node's end of the route, in both directions.
+type Peer struct {
+	h      *acts.Host
+	around Around
+	seen   once.Seen
+
+	mu     sync.Mutex
+	stated statedKey // kept, so that the HSM signs it only once
+}
+
+// Around is what a Peer needs of its node.
+type Around struct {
+	Client  func() *http.Client        // authenticates both nodes
+	PeerOf  func(*http.Request) string // who has connected
+	Seen    func(node string) acts.Seen
+	Console *atomic.Pointer[http.Handler] // runs requests; see Received
+	Refuses func() bool                   // the configuration forbids forwarded requests
+
+	Sealing     func() (hpke.PrivateKey, error)
+	Signer      func() (crypto.Signer, error) // the identity key
+	IdentityKey func(node string) (*ecdsa.PublicKey, error)
+}
+
+// New returns the end of the route on the node h.
+func New(h *acts.Host, around Around) *Peer { return &Peer{h: h, around: around} }
+
+// A Request is what a browser has asked for, without its body.
+type Request struct {
+	Method      string `json:"method"` // GET or POST
+	URI         string `json:"uri"`    // path and query
+	ContentType string `json:"content_type,omitempty"`
+	Login       Login  `json:"login"`
+}
+
+// A Login is a session of an account. Nobody else can have a request forwarded: no API token, and not root.
+type Login struct {
+	Account string `json:"account"`
+	Hash    string `json:"hash"`   // as in authn.Login
+	Epoch   uint64 `json:"epoch"`  // likewise
+	Origin  string `json:"origin"` // address and browser, for the audit log
+}
+
+// A head goes before the body, which is bound to all of it.
+type head struct {
+	Cluster string `json:"cluster"`
+	From    string `json:"from"`
+	To      string `json:"to"`
+	Index   uint64 `json:"index"` // of the sender's state
+	once.Stamp
+	Request
+}
+
+// An Answer is what the console of the target has made of a request, unless that is a file.
+type Answer struct {
+	Status int    `json:"status"`
+	Index  uint64 `json:"index"` // of the target's state afterwards
+
+	Redirect string   `json:"redirect,omitempty"`
+	Notes    []string `json:"notes,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+	Page     *Page    `json:"page,omitempty"`
+	Error    string   `json:"error,omitempty"` // in place of a page
+
+	Approval  string `json:"approval,omitempty"`   // ID of the request for which the action waits
+	WrongCode bool   `json:"wrong_code,omitempty"` // a token has counted a failed attempt
+	Uncertain bool   `json:"uncertain,omitempty"`  // in spite of the error, the action may have been carried out
+}
+
+// A Page is a page without its frame.
+type Page struct {
+	Name    string `json:"name"` // of its template
+	Title   string `json:"title"`
+	Nav     string `json:"nav,omitempty"`
+	Guide   string `json:"guide,omitempty"`
+	Crumbs  []Link `json:"crumbs,omitempty"`
+	Script  string `json:"script,omitempty"`
+	Live    bool   `json:"live,omitempty"`
+	Refresh int    `json:"refresh,omitempty"`
+
+	Form   string       `json:"form,omitempty"` // the one that Errors are about
+	Errors []FieldError `json:"errors,omitempty"`
+
+	// HTML.
+	Lead    string `json:"lead,omitempty"`
+	Actions string `json:"actions,omitempty"`
+	Content string `json:"content"`
+}
+
+// A Link is a text with the page that it leads to.
+type Link struct {
+	Text string `json:"text"`
+	Path string `json:"path"`
+}
+
+// A FieldError is what was wrong with a form. Field is empty if no single field is to blame.
+type FieldError struct {
+	Field string `json:"field,omitempty"`
+	Text  string `json:"text"`
+}
+
+// Headers of a response.
+const (
+	kindHeader = "Keyferry-Forwarded"
+	kindAnswer = "answer"
+	kindFile   = "file"
+	kindRefuse = "refusal" // the console has not seen the request
+)
+
+const (
+	maxHead   = 128 << 10 // an address of 32 KiB, escaped
+	maxAnswer = 16 << 20  // a page that lists 5,000 keys takes 3 MB
+	maxText   = 16 << 10  // a refusal, or a stated key
+)

@@ -1,0 +1,194 @@
+package forward
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// An Outcome is what became of a form on one node.
+type Outcome string
+
+// Outcomes. Nothing was done after Refused, Offline, Older and Skipped.
+const (
+	Done    Outcome = "done"
+	Waiting Outcome = "waiting" // for approval
+	Refused Outcome = "refused"
+	Failed  Outcome = "failed"
+	Offline Outcome = "offline"
+	Older   Outcome = "older"
+	Skipped Outcome = "skipped" // after another node's token has refused the code
+	Unknown Outcome = "unknown"
+)
+
+// A Result is an Outcome with what the node has said about it.
+type Result struct {
+	Node     string
+	Outcome  Outcome
+	Lines    []string // notes, or reasons
+	Warnings []string
+	Next     string // for Done, the page to which the node has led; for Waiting, the ID of the request
+
+	form      string
+	errors    []FieldError // if the node has shown the form again
+	wrongCode bool
+}
+
+// mostLines bounds what is kept of each kind of text that a node answers with.
+const mostLines = 10
+
+// Lines returns texts of another node, limited in number and length.
+func Lines(texts []string) []string {
+	var lines []string
+	for _, text := range texts[:min(len(texts), mostLines)] {
+		if runes := []rune(text); len(runes) > 2000 {
+			text = string(runes[:2000]) + "…"
+		}
+		lines = append(lines, text)
+	}
+	return lines
+}
+
+// ResultOf judges the answer of a node to a form, or the error of Send. Only a node that says so has done it.
+func ResultOf(node string, a Answer, err error) Result {
+	r := Result{Node: node, Outcome: Unknown, Warnings: Lines(a.Warnings), wrongCode: a.WrongCode}
+	switch {
+	case errors.Is(err, ErrOffline):
+		r.Outcome = Offline
+	case errors.Is(err, ErrOlder):
+		r.Outcome = Older
+	case acts.IsRefusal(err):
+		r.Outcome, r.Lines = Refused, []string{err.Error()}
+	case err != nil:
+	case a.Approval != "":
+		r.Outcome, r.Next = Waiting, acts.Line(a.Approval)
+	case a.Redirect != "":
+		r.Outcome, r.Next, r.Lines = Done, acts.Line(a.Redirect), Lines(a.Notes)
+	case a.Status >= http.StatusBadRequest:
+		r.judgeError(a)
+	}
+	return r
+}
+
+func (r *Result) judgeError(a Answer) {
+	if a.Page == nil {
+		r.Lines = Lines([]string{a.Error})
+	} else {
+		r.form = acts.Line(a.Page.Form)
+		for _, e := range a.Page.Errors[:min(len(a.Page.Errors), mostLines)] {
+			e = FieldError{acts.Line(e.Field), Lines([]string{e.Text})[0]}
+			r.errors, r.Lines = append(r.errors, e), append(r.Lines, e.Text)
+		}
+	}
+	switch {
+	case a.Uncertain:
+		r.errors = nil // the form must not come back as if nothing had happened
+	case a.Status < http.StatusInternalServerError || a.WrongCode:
+		r.Outcome = Refused
+	default:
+		r.Outcome = Failed
+	}
+}
+
+// Each runs a form on one node after the other, so that each finds what those before it have done. It stops once a token has refused
+// the code: a typing error must not use up an attempt on every token.
+func Each(nodes []string, run func(node string) (Answer, error)) []Result {
+	var results []Result
+	stop := false
+	for _, node := range nodes {
+		r := Result{Node: node, Outcome: Skipped}
+		if !stop {
+			a, err := run(node)
+			r = ResultOf(node, a, err)
+			stop = r.wrongCode
+		}
+		results = append(results, r)
+	}
+	return results
+}
+
+// Rejection returns the name of the form and its errors, if every node that has seen it has sent it back. An error that not all
+// selected nodes have found begins with the name of its node.
+func Rejection(results []Result) (form string, list []FieldError) {
+	tried := slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return r.Outcome == Offline || r.Outcome == Older || r.Outcome == Skipped })
+	for _, r := range tried {
+		if len(r.errors) == 0 {
+			return "", nil
+		}
+		form = cmp.Or(form, r.form)
+		for _, e := range r.errors {
+			if len(tried) == 1 || slices.ContainsFunc(tried, func(other Result) bool { return !slices.Contains(other.errors, e) }) {
+				e.Text = r.Node + ": " + e.Text
+			}
+			if !slices.Contains(list, e) {
+				list = append(list, e)
+			}
+		}
+	}
+	if slices.ContainsFunc(results, func(r Result) bool { return r.Outcome == Skipped }) {
+		list = append(list, FieldError{Text: "The code was not tried on the other nodes, so that their tokens count no failed attempt."})
+	}
+	return form, list
+}
+
+// A Run is a form for selected nodes, with what became of it. It has no secret.
+type Run struct {
+	ID      string
+	Account string
+	Title   string
+	Time    time.Time
+
+	Page    string     // that has the form
+	Form    string     // its name
+	Values  url.Values // to fill in again; a field without values was left empty
+	Errors  []FieldError
+	Results []Result
+}
+
+// Remaining returns the nodes on which the form can be sent again. Where the outcome is unknown, people should look first.
+func (r Run) Remaining() []string {
+	var nodes []string
+	for _, result := range r.Results {
+		if result.Outcome != Done && result.Outcome != Unknown {
+			nodes = append(nodes, result.Node)
+		}
+	}
+	return nodes
+}
+
+// mostRuns bounds the runs that are kept.
+const mostRuns = 100
+
+// Runs keeps the latest runs in memory. The zero value is ready to use.
+type Runs struct {
+	mu   sync.Mutex
+	list []Run
+}
+
+// Add keeps a run, and returns it with its ID and time.
+func (k *Runs) Add(r Run) Run {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	r.ID, r.Time = rand.Text(), time.Now()
+	k.list = append(slices.Delete(k.list, 0, max(0, len(k.list)+1-mostRuns)), r)
+	return r
+}
+
+// Get returns a run to the account that made it.
+func (k *Runs) Get(account, id string) (Run, bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, r := range k.list {
+		if r.ID == id && r.Account == account {
+			return r, true
+		}
+	}
+	return Run{}, false
+}

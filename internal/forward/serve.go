@@ -1,0 +1,162 @@
+package forward
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// Incoming is a forwarded request as the console of the target sees it. The console fills in Answer, or writes a file.
+type Incoming struct {
+	From   string // the node of the login
+	Login  Login
+	Answer Answer
+}
+
+type incomingKey struct{}
+
+// Received returns what belongs to a request that was forwarded to this node, and nil for any other.
+func Received(r *http.Request) *Incoming {
+	in, _ := r.Context().Value(incomingKey{}).(*Incoming)
+	return in
+}
+
+// Serve answers POST on Path.
+func (p *Peer) Serve(w http.ResponseWriter, r *http.Request) {
+	// A sender that is still writing would see a broken connection in place of the answer.
+	drain := func() { _, _ = io.Copy(io.Discard, r.Body) }
+	req, err := p.receive(r)
+	console := p.around.Console.Load()
+	if err == nil && console == nil {
+		err = fmt.Errorf("the console of %s is not running yet: try again in a moment", p.h.Name())
+	}
+	if err != nil {
+		drain()
+		refuse(w, err)
+		return
+	}
+	file := &fileWriter{to: w, header: http.Header{}}
+	(*console).ServeHTTP(file, req)
+	if file.status == http.StatusOK {
+		return
+	}
+	drain()
+	answer := Received(req).Answer
+	if answer.Status == 0 { // neither a file nor an answer
+		answer = Answer{Status: http.StatusInternalServerError, Error: "an internal error: the node has not answered the request", Uncertain: true}
+	}
+	answer.Index = p.h.State().Index
+	w.Header().Set(kindHeader, kindAnswer)
+	acts.Respond(w, http.StatusOK, answer)
+}
+
+func refuse(w http.ResponseWriter, reason error) {
+	w.Header().Set(kindHeader, kindRefuse)
+	w.WriteHeader(http.StatusForbidden)
+	_, _ = io.WriteString(w, reason.Error())
+}
+
+// admit refuses a node that may not speak for people here.
+func (p *Peer) admit(from string) error {
+	if p.around.Refuses() {
+		return fmt.Errorf("%s is configured to refuse requests through other nodes", p.h.Name())
+	}
+	if !p.h.State().Trusts(p.h.Name(), from) {
+		return fmt.Errorf("%s does not trust %s, so it refuses requests through that node", p.h.Name(), from)
+	}
+	return p.h.Member()
+}
+
+// receive returns the request that r carries.
+func (p *Peer) receive(r *http.Request) (*http.Request, error) {
+	var h head
+	raw, err := readFrame(r.Body, maxHead)
+	if err != nil || json.Unmarshal(raw, &h) != nil || !strings.HasPrefix(h.URI, "/") || h.Method != http.MethodGet && h.Method != http.MethodPost {
+		return nil, errors.New("the request is not well-formed")
+	}
+	if h.Cluster != p.h.State().Cluster.ID || h.To != p.h.Name() || h.From != p.around.PeerOf(r) {
+		return nil, errors.New("the request is for another node or cluster")
+	}
+	p.catchUp(r.Context(), h.Index)
+	if err := p.admit(h.From); err != nil {
+		return nil, err
+	}
+	var body io.Reader = http.NoBody
+	if h.Method == http.MethodPost { // looking changes nothing, and must work where the HSM or the clock is at fault
+		if body, err = p.unseal(h, raw, r.Body); err != nil {
+			return nil, err
+		}
+	}
+	ctx := context.WithValue(r.Context(), incomingKey{}, &Incoming{From: h.From, Login: h.Login})
+	req, err := http.NewRequestWithContext(ctx, h.Method, "https://"+h.To+h.URI, body)
+	if err != nil {
+		return nil, errors.New("the address is not well-formed")
+	}
+	req.RemoteAddr = r.RemoteAddr
+	req.Header.Set("Content-Type", h.ContentType)
+	return req, nil
+}
+
+// unseal returns the body of a request that is new and unchanged.
+func (p *Peer) unseal(h head, raw []byte, frames io.Reader) (io.Reader, error) {
+	if err := h.Check(time.Now()); err != nil {
+		return nil, err
+	}
+	key, err := p.around.Sealing()
+	if err != nil {
+		return nil, err
+	}
+	body, err := open(key, raw, frames)
+	if err != nil {
+		return nil, err
+	}
+	return body, p.seen.Add(h.From, h.Stamp, time.Now())
+}
+
+// Record notes in the audit log through which node a person has sent the form r. It comes before the entries of the action.
+func (p *Peer) Record(r *http.Request) error {
+	in, act := Received(r), cluster.NoteForwarded
+	if p.h.State().Follows(&cluster.RecordNote{Act: act}) != nil { // during an upgrade
+		act = cluster.NoteLogin
+	}
+	return p.h.Acts.Note(r.Context(), cluster.Actor{Kind: cluster.ByAccount, Name: in.Login.Account}, act, "node/"+in.From, cluster.Done,
+		fmt.Sprintf("through %s: form %s, from %s", in.From, r.URL.Path, in.Login.Origin))
+}
+
+// A fileWriter passes a download on to the other node, and nothing else that the console writes.
+type fileWriter struct {
+	to     http.ResponseWriter
+	header http.Header
+	status int
+}
+
+func (f *fileWriter) Header() http.Header { return f.header }
+
+func (f *fileWriter) WriteHeader(status int) {
+	if f.status != 0 {
+		return
+	}
+	if f.status = status; status != http.StatusOK {
+		return
+	}
+	for _, name := range []string{"Content-Disposition", "Content-Length"} {
+		f.to.Header()[name] = f.header[name]
+	}
+	f.to.Header().Set(kindHeader, kindFile)
+	f.to.WriteHeader(status)
+}
+
+func (f *fileWriter) Write(b []byte) (int, error) {
+	if f.WriteHeader(http.StatusOK); f.status != http.StatusOK {
+		return len(b), nil
+	}
+	return f.to.Write(b)
+}

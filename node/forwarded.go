@@ -1,0 +1,21 @@
+package node
+
+import (
+	"crypto/ecdsa"
+	"net/http"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/forward"
+)
+
+// ServeForwarded has the console answer people who are logged in on other nodes.
+func (n *Node) ServeForwarded(console http.Handler) { n.console.Store(&console) }
+
+func aroundForward(m *Member) forward.Around {
+	return forward.Around{
+		Client: m.Peers.Client, PeerOf: cluster.PeerOf, Seen: m.Peers.Seen,
+		Console: &m.node.console, Refuses: func() bool { return m.node.current().RefuseForwarded },
+		Sealing: m.Identity.Sealing, Signer: m.Identity.Signer,
+		IdentityKey: func(node string) (*ecdsa.PublicKey, error) { return m.IdentityKey(node, "") },
+	}
+}
