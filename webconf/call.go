@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -26,6 +27,11 @@ type call struct {
 	now     *situation.Situation        // see look
 	form    *form                       // that was read
 	needs   cluster.Permission          // of the route
+
+	on        string            // the other node whose answer is shown
+	via       *forward.Incoming // if the person is logged in on another node; there is no session then
+	answer    *forward.Answer   // if it is collected, and not written to a browser
+	collected page              // the page in answer
 }
 
 const callKey = "keyferry call"
@@ -63,7 +69,13 @@ func (c *call) may(p cluster.Permission, slot string) bool { return c.authorize(
 func (c *call) slotOf() string { return cmp.Or(c.Param("label"), cluster.AnySlot) }
 
 // redirect sends the browser to a page of this console by GET.
-func (c *call) redirect(path string) error { return c.Redirect(http.StatusSeeOther, path) }
+func (c *call) redirect(path string) error {
+	if c.answer != nil {
+		c.answer.Status, c.answer.Redirect = http.StatusSeeOther, path
+		return nil
+	}
+	return c.Redirect(http.StatusSeeOther, path)
+}
 
 // patience lets this request take longer than the server's timeouts allow others.
 func (c *call) patience(d time.Duration) { httpserve.ExtendDeadline(c, d) }

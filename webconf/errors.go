@@ -30,12 +30,15 @@ func errorPage(c *call, err error) {
 		return
 	}
 	switch {
+	case httperr.Approval(err) != "":
+		err = c.toApproval(err)
+	case c.answer != nil:
+		c.collectError(err)
+		return
 	case errors.Is(err, errNoSession):
 		err = c.toLogin()
 	case errors.Is(err, errMustChange):
 		err = c.redirect("/account")
-	case httperr.Approval(err) != "":
-		err = c.toApproval(err)
 	case c.m != nil && c.m.StillMember() != nil && c.Request().Method == get && c.Request().URL.Path != "/removed":
 		err = c.redirect("/removed")
 	default:
@@ -55,6 +58,9 @@ func errorPage(c *call, err error) {
 func (c *call) toApproval(err error) error {
 	e, _ := errors.AsType[*cluster.Error](err)
 	c.srv.kept.keep(c.m.State(), e.Approval, c.Request().URL.EscapedPath(), c.form)
+	if c.answer != nil {
+		c.answer.Approval = e.Approval
+	}
 	return c.done(paths.Approval(e.Approval), words.Sentence(e.Message))
 }
 

@@ -22,7 +22,8 @@ type form struct {
 	Values  url.Values
 	Errors  []fieldError
 	secrets url.Values
-	status  int // of the answer that shows it again
+	status  int   // of the answer that shows it again
+	cause   error // that blame has made an error of a field
 }
 
 // A fieldError is one thing that was wrong. Field is empty where no single field is to blame.
@@ -88,6 +89,7 @@ func (f *form) blame(field string, err error) error {
 	if v.Status == http.StatusUnauthorized || v.Status == http.StatusTooManyRequests || v.Status >= http.StatusInternalServerError {
 		f.status = v.Status
 	}
+	f.cause = err
 	f.fail(field, "%s", words.Sentence(v.Message))
 	return nil
 }

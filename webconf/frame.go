@@ -11,6 +11,8 @@ import (
 // A frame is what surrounds every page.
 type frame struct {
 	Node    string
+	Via     string // the node of the login, if that is another: the page must not offer forms that are not forwardable
+	On      string // the other node whose page this is
 	Cluster string
 	Account string // empty when nobody is logged in
 	Theme   string // "light", "dark" or "" for what the system has
@@ -44,12 +46,15 @@ func (f frame) InUTC() bool { return f.zone == nil }
 
 // frame gathers what surrounds a page. People who are not logged in see only the name of the cluster.
 func (c *call) frame(p page) frame {
-	f := frame{Node: c.srv.node.Name(), Theme: c.theme(), zone: c.zone(), Back: c.Request().URL.RequestURI()}
+	f := frame{Node: c.srv.node.Name(), On: c.on, Theme: c.theme(), zone: c.zone(), Back: c.Request().URL.RequestURI()}
 	if c.Request().Method != http.MethodGet {
 		f.Back = "/"
 	}
 	if c.m == nil {
 		return f
+	}
+	if c.via != nil {
+		f.Via = c.via.From
 	}
 	f.Cluster = c.m.State().Cluster.Name
 	if c.actor.Kind == "" {
@@ -57,15 +62,15 @@ func (c *call) frame(p page) frame {
 	}
 	f.Account, f.Notes, f.Undone, f.may = c.actor.Name, c.flashes(notes), c.flashes(warnings), c.may
 	if c.m.StillMember() == nil && f.may(cluster.MayView, cluster.AnySlot) { // not with a temporary password, or without a role
-		f.surround(c.look(), p, c.Request().URL.EscapedPath())
+		f.surround(c.look(), p, c.counterpart(p))
 	}
 	return f
 }
 
-// surround fills in what a person who may view the cluster sees around the page at a path.
-func (f *frame) surround(v *situation.Situation, p page, here string) {
+// surround fills in what a person who may view the cluster sees around a page.
+func (f *frame) surround(v *situation.Situation, _ page, counterpart string) {
 	problems := v.Problems()
 	f.state, f.Menu = v.State, menu
 	f.attention = attentionOf(v, problems, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
-	f.Nodes = nodeLinks(v, nodeMarks(v, problems), p, here)
+	f.Nodes = nodeLinks(v, nodeMarks(v, problems), f.On, counterpart)
 }

@@ -1,6 +1,8 @@
 package webconf
 
 import (
+	"maps"
+	"net/url"
 	"slices"
 
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -13,6 +15,8 @@ const (
 	onFormField = "on-form" // the name of the form; it also shows that a selection was offered
 	onPageField = "on-page" // the address of the page with the form
 )
+
+const noneSelected = "Select at least one node."
 
 // protocolForward is the first protocol whose nodes take forwarded requests.
 const protocolForward = 4
@@ -65,11 +69,20 @@ func newNodeChoice(s *situation.Situation, form string, offer func(node string) 
 // chooseNodes returns the choice for a form of this page. A selection that was sent with the form, or is in the
 // address as ?on=, replaces that of offer.
 func (c *call) chooseNodes(form string, offer func(node string) nodeOffer) nodeChoice {
+	if c.via != nil {
+		return nodeChoice{Form: form}
+	}
 	choice := newNodeChoice(c.look(), form, offer)
 	selected, given := c.QueryParams()[onField]
-	choice.Page = c.Request().URL.RequestURI()
-	if sent := c.Request().PostForm; sent.Get(onFormField) == form {
-		selected, given, choice.Page = sent[onField], true, sent.Get(onPageField)
+	sent := c.Request().PostForm
+	if choice.Page = sent.Get(onPageField); c.Request().Method == get {
+		choice.Page = c.Request().URL.RequestURI()
+	}
+	if sent.Get(onFormField) == form {
+		selected, given = sent[onField], true
+	}
+	if run, ok := c.resumed(); ok && run.Form == form && len(run.Results) == 0 {
+		choice.Error = noneSelected
 	}
 	for i, o := range choice.Nodes {
 		if given {
@@ -77,6 +90,15 @@ func (c *call) chooseNodes(form string, offer func(node string) nodeOffer) nodeC
 		}
 	}
 	return choice
+}
+
+// withoutSelection returns the values of a form for one node.
+func withoutSelection(sent url.Values) url.Values {
+	values := maps.Clone(sent)
+	for _, field := range []string{onField, onFormField, onPageField} {
+		delete(values, field)
+	}
+	return values
 }
 
 // Long reports whether the list needs a box that scrolls.

@@ -43,7 +43,7 @@ func TestNodePage(t *testing.T) {
 		current     bool
 		want, never []string
 	}{
-		"online": {func(*acts.Seen) {}, full, true, []string{"3 days, since", "Running", "/usr/lib/luna.so", "7.4", "Restarted", `href="https://node2.example:8444/applications/ejbca"`}, []string{"Not known", "elsewhere", "/restart\"><button"}},
+		"online": {func(*acts.Seen) {}, full, true, []string{"3 days, since", "Running", "/usr/lib/luna.so", "7.4", "Restarted", `href="/on/node2/applications/ejbca"`}, []string{"Not known", "elsewhere", "/restart\"><button"}},
 		"offline": {func(s *acts.Seen) { s.Answers = false }, full, false, []string{"current state of node2 is not known", "(last reported)", "/usr/lib/luna.so"},
 			[]string{"3 days", "Running", "Restarted", "Open on node2"}},
 		"older":              {func(s *acts.Seen) { s.Health.Uptime = 0 }, hsms.HSM{Module: "luna", Up: true}, true, []string{"this version does not report it", "not reported", "Running"}, []string{", since"}},

@@ -64,6 +64,11 @@ func TestPermissions(t *testing.T) {
 		for _, b := range people {
 			may = append(may, answerOf(t, r.Method+" "+r.Path, b.do(r.Method, routed(r.Path), nil)))
 		}
+		if key := r.Method + " " + r.Path; selectable[key].title != "" {
+			may = append(may, "each")
+		} else if slices.Contains(forwardable, key) {
+			may = append(may, "on")
+		}
 		got[r.Method+" "+r.Path] = strings.Join(may, " ")
 	}
 	want := readTable(t, "permissions.txt")

@@ -66,6 +66,7 @@ func (p page) Failed() bool { return p.Form != nil && !p.Form.ok() }
 
 // show answers with a page.
 func (c *call) show(p page) error {
+	c.refill(&p)
 	status := http.StatusOK
 	if p.Failed() {
 		status = p.Form.status
@@ -75,12 +76,20 @@ func (c *call) show(p page) error {
 
 // render answers with a page, whole or not at all.
 func (c *call) render(status int, p page) error {
+	if c.answer != nil {
+		return c.collect(status, p)
+	}
 	p.frame = c.frame(p)
 	p.Live = p.Live && c.Request().Method == get // the answer to a form cannot be fetched again
 	d, err := c.srv.views.drawPage(p)
 	if err != nil {
 		return err
 	}
+	return c.send(status, d)
+}
+
+// send answers with a drawn page.
+func (c *call) send(status int, d document) error {
 	c.Response().Header().Set("Content-Security-Policy", policyOf(d.scripts))
 	return c.HTMLBlob(status, d.html)
 }

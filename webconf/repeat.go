@@ -36,7 +36,7 @@ func (k *keptForms) keep(s *cluster.State, id string, path string, f *form) {
 		return
 	}
 	form, size := keptForm{path: path}, 0
-	for _, name := range slices.Sorted(maps.Keys(f.Values)) {
+	for _, name := range slices.Sorted(maps.Keys(withoutSelection(f.Values))) {
 		for _, v := range f.Values[name] {
 			form.fields = append(form.fields, given{name, v})
 			size += len(name) + len(v)
@@ -78,11 +78,27 @@ func newRequestView(v *situation.Situation, a approvals.View, form keptForm) req
 		r.Page += "&" + url.Values{"module": {act.Module}, "serial": {act.Token}, "mode": {slots.ModeOf(act.Mode, cluster.CodeFacts{Kept: act.Kept})}}.Encode()
 	}
 	if r.There {
-		r.Page = v.PageOn(a.Node, paths.Approval(a.ID)) // which may have kept the form
+		r.Page = v.PageOn(a.Node, "/repeat/"+url.PathEscape(a.ID)) // which may have kept the form
 	} else if a.Ready() && a.Mine {
 		r.Send, r.Fields = form.path, form.fields
 	}
 	return r
+}
+
+// repeatPage offers the kept form of a request to its author, who may be logged in on another node.
+func repeatPage(c *call) error {
+	a, err := c.m.Approvals.Get(c.actor, c.Param("id"))
+	if err != nil {
+		return err
+	}
+	v := newRequestView(c.look(), a, c.srv.kept.get(a.ID))
+	switch {
+	case !a.Ready() || !a.Mine:
+		return c.redirect(paths.Approval(a.ID))
+	case v.Send == "":
+		return c.redirect(v.Page)
+	}
+	return c.show(page{Name: "repeat", Title: PolicyWord(a.Act), Nav: "/approvals", Data: v})
 }
 
 // whereDone is the page on which people do an act that takes approval first.

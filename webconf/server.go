@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/apiserver"
 	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/internal/notify/onnode"
 	"github.com/keyferry/keyferry/internal/proxies"
@@ -52,9 +53,13 @@ type Server struct {
 	pending  *authn.Pending
 	now      situation.Source
 	kept     keptForms
+	runs     forward.Runs
 	streams  streams
 	running  context.Context // ends with EndStreams
 	stop     context.CancelFunc
+
+	forwarded *echo.Echo       // for people who are logged in on other nodes
+	routes    map[string]route // of the console, by key
 
 	certificate *webcert.Store
 	proxies     atomic.Pointer[proxies.Trusted]
@@ -92,6 +97,7 @@ func New(cfg Config) (*Server, error) {
 		Certificate: cfg.Certificate, Fingerprint: s.fingerprintAtURL, BehindProxy: func() bool { return len(s.trusted()) > 0 }, ClientAddress: s.clientAddress,
 		ClientCertificate: s.clientCertificate,
 	})
+	s.serveForwarded(consoleRoutes())
 	onnode.Attach(cfg.Node, &s.now, cfg.Log.With("part", "notify"))
 	return s, nil
 }
@@ -214,6 +220,6 @@ func (s *Server) guard(r route) echo.HandlerFunc {
 				return echo.NewHTTPError(http.StatusBadRequest, "the form data is malformed")
 			}
 		}
-		return r.handle(c)
+		return r.run(c)
 	}
 }

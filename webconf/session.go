@@ -52,12 +52,22 @@ const (
 
 // flash keeps a line for the next page that this browser sees.
 func (c *call) flash(text string) error {
+	if c.answer != nil {
+		c.answer.Notes = append(c.answer.Notes, text)
+		return nil
+	}
 	c.session.AddFlash(notes, text)
 	return c.session.Save(c.Response(), c.Request())
 }
 
 // warn adds a warning to the flash that follows.
-func (c *call) warn(text string) { c.session.AddFlash(warnings, text) }
+func (c *call) warn(text string) {
+	if c.answer != nil {
+		c.answer.Warnings = append(c.answer.Warnings, text)
+		return
+	}
+	c.session.AddFlash(warnings, text)
+}
 
 // flashes takes the lines of a kind that were kept for this page. A request that no person made takes none.
 func (c *call) flashes(kind string) []string {

@@ -63,7 +63,7 @@ func TestClosedSlots(t *testing.T) {
 		}, []string{"bad: Slot Slot01 is closed on node2: waiting for its authentication code. /activate", "info: Slot Slot02 is closed on node2. /activate"}},
 		{"no person can open it", "0 mute", func(v *situation.Situation) {
 			closeSeat(v, "Slot02", "node2", cluster.Generated, "")
-		}, []string{"bad: Slot Slot02 is not working on node2:  https://node2.example:8444/slots/Slot02"}},
+		}, []string{"bad: Slot Slot02 is not working on node2:  /on/node2/slots/Slot02"}},
 		{"on a node that does not answer", "0 mute", func(v *situation.Situation) {
 			closeSeat(v, "Slot01", "node2", cluster.Manual, "")
 			v.Seen["node2"] = acts.Seen{Last: v.Now.Add(-time.Hour)}
@@ -100,7 +100,7 @@ func TestReportProblems(t *testing.T) {
 	want := []string{
 		"bad: The keys of slots CA and TLS on node1 cannot be listed: CKR_DEVICE_ERROR. /slots",
 		"bad: node1 cannot report anything to the other nodes: nobody leads. /cluster",
-		"bad: The keys of slot CA on node2 cannot be listed: key type is too long. https://node2.example:8444/slots",
+		"bad: The keys of slot CA on node2 cannot be listed: key type is too long. /on/node2/slots",
 		"bad: node2 cannot report anything to the other nodes: nobody leads. /cluster",
 	}
 	if strings.Join(said, "\n") != strings.Join(want, "\n") {

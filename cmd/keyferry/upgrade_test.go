@@ -80,6 +80,9 @@ func (u *upgrade) test(long bool) {
 		u.refused()
 	}
 	u.must(0, "", "cluster", "compare")
+	if long && from < 4 {
+		u.oneLogin()
+	}
 	if long {
 		u.lead(0)
 		u.works("led by the newer program")

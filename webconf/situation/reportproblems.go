@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
@@ -93,10 +94,10 @@ func (v *Situation) overdue(name, what, cause string, late []acts.Overdue) Probl
 	return p
 }
 
-// PageOn is the address of a page on a node's own console.
+// PageOn is the address of a page as a node shows it, within this console.
 func (v *Situation) PageOn(name, path string) string {
 	if name == v.Node {
 		return path
 	}
-	return v.State.Nodes[name].WebURL + path
+	return paths.On(name, path)
 }

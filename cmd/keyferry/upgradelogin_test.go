@@ -1,0 +1,71 @@
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net/http"
+	"net/http/cookiejar"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/api"
+)
+
+// oneLogin uses the console of the first node, which is newer, for the second. A program before protocol 4 takes no forwarded
+// requests: the console says so, and nothing is done there. Once upgraded it takes them, although the third node is still older.
+func (u *upgrade) oneLogin() {
+	v, older := u.administrator(), u.Nodes[1]
+	shows := func(resp *http.Response, wants ...string) {
+		u.t.Helper()
+		text := v.read(resp)
+		for _, want := range wants {
+			if !strings.Contains(text, want) {
+				u.t.Errorf("no %q in %s", want, text)
+			}
+		}
+	}
+	create := func(nodes ...string) *http.Response {
+		fields := []string{"label", "Everywhere", "mode", cluster.Generated}
+		for _, name := range nodes {
+			fields = append(fields, "on", name)
+		}
+		return v.do(http.MethodGet, v.post(http.StatusSeeOther, "/new-slot", fields...).Header.Get("Location"), nil)
+	}
+	shows(v.do(http.MethodGet, "/on/"+older.Name+"/hsm", nil), "runs an older version", older.Config.WebConf.URL+"/hsm")
+	shows(v.post(http.StatusConflict, "/on/"+older.Name+"/slots/"+demoCA+"/deactivate"), "nothing was done")
+	shows(create(u.Nodes[0].Name, older.Name), "Done on 1 of 2 nodes", "Older version")
+	if out := u.must(1, "", "audit", "--node", older.Name, "--who", "alice", "-o", "json"); strings.Contains(out, "alice") {
+		u.t.Errorf("the older node has acted:\n%s", out)
+	}
+
+	u.replace(1, u.newer)
+	u.works("with two newer nodes")
+	shows(create(older.Name), "Done on 1 of 1 node")
+	u.works("after a forwarded form")
+	if out := u.must(2, "", "audit", "--act", cluster.NoteLogin, "-o", "json"); !strings.Contains(out, "through "+u.Nodes[0].Name) {
+		u.t.Errorf("the older node's audit log does not show the forwarded form:\n%s", out)
+	}
+	u.replace(1, u.older)
+}
+
+// administrator creates the first account, and logs in on the first node.
+func (u *upgrade) administrator() *visitor {
+	const password = "a long way to Tipperary"
+	n := u.Nodes[0]
+	owner, err := os.ReadFile(filepath.Join(n.Config.DataDir, "owner.pem"))
+	u.done(err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(owner)
+	jar, err := cookiejar.New(nil)
+	u.done(err)
+	v := &visitor{u.t, n.Config.WebConf.URL, &http.Client{Jar: jar, Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}}
+	first, err := api.CreateFirstCode.Call(u.t.Context(), api.NewSocketClient(n.Config.Socket), api.None{})
+	u.done(err)
+	v.post(http.StatusSeeOther, "/setup", "code", first.Code, "name", "alice", "password", password, "again", password)
+	v.post(http.StatusSeeOther, "/login", "name", "alice", "password", password)
+	return v
+}

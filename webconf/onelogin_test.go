@@ -1,0 +1,396 @@
+package webconf
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"html"
+	"io"
+	"maps"
+	"net/http"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/forward"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// TestForwardableRoutes: the lists name only routes that exist, and none of those that must stay with the node of the login.
+func TestForwardableRoutes(t *testing.T) {
+	routes := map[string]route{}
+	for _, r := range consoleRoutes() {
+		routes[r.key()] = r
+	}
+	never := regexp.MustCompile(`^/(on|results|login|logout|setup|account|people|new-person|approvals|policies|signing|cluster|activate|backups/(code|cards|accounts)|identity/(trust|keys/owner))\b`)
+	for _, key := range slices.Concat(forwardable, slices.Collect(maps.Keys(selectable))) {
+		switch r, exists := routes[key]; {
+		case !exists:
+			t.Errorf("there is no route %s", key)
+		case never.MatchString(r.path), r.permission == public, r.permission == loggedIn, r.permission == cluster.MayApprove, r.permission == cluster.MayManageAccounts:
+			t.Errorf("%s must not be forwarded", key)
+		}
+	}
+}
+
+// oneLogin is three nodes, and a person who is logged in on the first.
+type oneLogin struct {
+	one, two, three *appliance
+	alice           *browser
+}
+
+func TestOneLogin(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 3)
+	nodes[0].administrator(t)
+	o := oneLogin{nodes[0], nodes[1], nodes[2], nodes[0].loggedIn(t)}
+	for _, step := range []struct {
+		name string
+		run  func(*testing.T)
+	}{
+		{"selected nodes", o.selectedNodes}, {"wrong code", o.wrongCode}, {"pages", o.pages}, {"packages", o.packages}, {"policy", o.policy},
+		{"logins", o.logins}, {"refusing nodes", o.refusingNodes}, {"permissions", o.permissions}, {"hostile node", o.hostileNode}, {"offline and removed", o.offline},
+	} {
+		t.Run(step.name, func(t *testing.T) { o.alice.t = t; step.run(t) })
+	}
+	for _, a := range nodes {
+		if all := a.log.String() + fmt.Sprint(a.State().Audit); strings.Contains(all, testCode) || strings.Contains(all, "correct+horse") {
+			t.Errorf("the code is in a log of %s", a.Name())
+		}
+	}
+}
+
+func (o oneLogin) apply(t *testing.T, cmd cluster.Command) {
+	t.Helper()
+	if _, err := o.one.Cluster.Apply(t.Context(), cmd, root); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// selecting adds the fields of the template "onnodes" to a form.
+func selecting(form, page, nodes string, fields ...string) []string {
+	fields = append(fields, onFormField, form, onPageField, page)
+	for name := range strings.FieldsSeq(nodes) {
+		fields = append(fields, onField, name)
+	}
+	return fields
+}
+
+func (r reply) has(t *testing.T, markup ...string) {
+	t.Helper()
+	for _, want := range markup {
+		if !strings.Contains(r.body, want) {
+			t.Errorf("no %s in: %.1500s", want, r.text())
+		}
+	}
+}
+
+func (o oneLogin) selectedNodes(t *testing.T) {
+	create := func(nodes, label, again string) reply {
+		return o.alice.post("/new-slot", selecting("slot", "/new-slot", nodes, "label", label, "mode", cluster.Manual, "code", testCode, "again", again)...)
+	}
+	o.alice.follow(create("", "payments", testCode)).wants(t, http.StatusUnprocessableEntity, "Select at least one node.")
+	create("node1 node9", "payments", testCode).wants(t, http.StatusBadRequest, "there is no node")
+	create("node1 node2", "payments", "another").wants(t, http.StatusUnprocessableEntity, "The two entries")
+	create("node1 node2", "", testCode).wants(t, http.StatusUnprocessableEntity, "There is a problem")
+	back := o.alice.follow(create("node2 node3", "payments", "another"))
+	back.wants(t, http.StatusUnprocessableEntity, "The two entries")
+	back.has(t, `value="payments"`)
+	if strings.Contains(back.body, testCode) || len(o.one.State().Slots) > 0 {
+		t.Fatal("a form that was sent back shows its code, or has created a slot")
+	}
+
+	// These nodes have no slot yet, and so no sealing key in the state.
+	o.alice.follow(create("node3 node2", "payments", testCode)).wants(t, http.StatusOK, "Done on 2 of 2 nodes", "ready on node2", "ready on node3")
+	mixed := create("node1 node2", "payments", testCode)
+	o.alice.follow(mixed).wants(t, http.StatusOK, "Done on 1 of 2 nodes", "node1 Done", "node2 Refused")
+	if seats := o.one.State().Slots["payments"].Seats; len(seats) != 3 {
+		t.Fatalf("seats: %v", seats)
+	}
+	o.one.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer}).get(mixed.location()).wants(t, http.StatusNotFound)
+	if !slices.ContainsFunc(o.one.State().Audit, func(e cluster.Entry) bool {
+		return e.Act == cluster.NoteForwarded && e.Node == "node3" && e.Actor.Name == testAccount && strings.HasPrefix(e.Detail, "through node1: form /new-slot, from 127.0.0.1")
+	}) {
+		t.Error("the audit log does not show through which node the slot was created")
+	}
+	o.alice.post("/on/node2/slots/payments/deactivate", onField, "node3").wants(t, http.StatusBadRequest, "acts only on that node")
+}
+
+func (o oneLogin) wrongCode(t *testing.T) {
+	const all = "node1 node2 node3"
+	send := func(action, nodes string, fields ...string) reply {
+		return o.alice.post("/slots/payments/"+action, selecting(action, "/slots/payments", nodes, fields...)...)
+	}
+	attempts := func(name string) (n int) {
+		for _, e := range o.one.State().Audit {
+			if e.Act == cluster.NoteForwarded && e.Node == name && strings.Contains(e.Detail, "/activate") {
+				n++
+			}
+		}
+		return n
+	}
+	o.alice.follow(send("deactivate", all)).wants(t, http.StatusOK, "Done on 3 of 3 nodes")
+	if r := send("activate", all, "code", "a typing error"); !strings.Contains(r.text(), "not tried on the other nodes") || attempts("node2")+attempts("node3") > 0 {
+		t.Errorf("a wrong code has left node1: %s", r.text())
+	}
+	if r := o.alice.follow(send("activate", "node2 node3", "code", "a typing error")); !strings.Contains(r.text(), "node2: ") || attempts("node2") != 1 || attempts("node3") > 0 {
+		t.Errorf("a wrong code was not tried on node2 alone: %s", r.text())
+	}
+	o.alice.follow(send("activate", all, "code", testCode)).wants(t, http.StatusOK, "Done on 3 of 3 nodes")
+}
+
+var (
+	mainPart   = regexp.MustCompile(`(?s)<h1.*</main>`)
+	formAction = regexp.MustCompile(`action="([^"]*)"`)
+	formWithID = regexp.MustCompile(`<form[^>]* id=`)
+)
+
+// pages: each page reads the same through another node, and each of its forms can be sent.
+func (o oneLogin) pages(t *testing.T) {
+	direct := o.two.loggedIn(t)
+	for _, r := range consoleRoutes() {
+		page := strings.ReplaceAll(r.path, ":label", "payments")
+		if r.method != get || !r.forwards() || strings.Contains(page, ":") {
+			continue
+		}
+		want, got := direct.get(page), o.alice.get(paths.On("node2", page))
+		if got.status != want.status {
+			t.Errorf("%s: %d, and at node2 %d", page, got.status, want.status)
+		}
+		if got.status != http.StatusOK || got.header.Get("Content-Disposition") != "" {
+			continue
+		}
+		got.wants(t, http.StatusOK, "on node2")
+		shown := mainPart.FindString(got.body)
+		for _, tag := range []string{"<h2", "<table", "<form", "<select", "<button", "<details", `type="password"`, `type="file"`} {
+			if a, b := strings.Count(shown, tag), strings.Count(mainPart.FindString(want.body), tag); a != b {
+				t.Errorf("%s: %d times %s, and at node2 %d", page, a, tag, b)
+			}
+		}
+		for _, m := range formAction.FindAllStringSubmatch(shown, -1) {
+			action, _, _ := strings.Cut(html.UnescapeString(m[1]), "?")
+			action, _, _ = strings.Cut(strings.TrimPrefix(action, "/on/node2"), "#")
+			if !o.one.web.routeOf(post, action).forwards() && o.one.web.routeOf(get, action).path == "" {
+				t.Errorf("%s has the form %s, which cannot be sent through another node", page, m[1])
+			}
+		}
+		if formWithID.MatchString(mainPart.ReplaceAllString(got.body, "")) {
+			t.Error("a form of the frame has an ID, so that another node's page can add fields to it")
+		}
+	}
+	o.alice.get("/hsm").has(t, `href="/on/node2/hsm"`)
+	o.alice.get("/people").has(t, `href="/cluster/nodes/node2"`)
+	for from, to := range map[string]string{"/on/node1/hsm?a=b": "/hsm?a=b", "/on/node2/people": "/people", "/on/node2/on/node3/hsm": "/on/node3/hsm", "/on/node1//other.example": "/"} {
+		if got := o.alice.get(from).location(); got != to {
+			t.Errorf("%s leads to %q", from, got)
+		}
+	}
+	o.alice.get("/on/node9/hsm").wants(t, http.StatusNotFound, "no node")
+	o.alice.get("/on/node2/jobs/none").wants(t, http.StatusNotFound, "on node2")
+	o.alice.post("/on/node2/account/password").wants(t, http.StatusConflict, "cannot be sent through another node")
+	o.alice.post("/on/node2/new-slot", "label", strings.Repeat("x", maxForm)).wants(t, http.StatusRequestEntityTooLarge)
+}
+
+// packages carries a key from node2 to node3 without leaving node1.
+func (o oneLogin) packages(t *testing.T) {
+	o.apply(t, &cluster.SetSync{Slot: "payments", Sync: cluster.SyncPolicy{Mode: cluster.ByHand}})
+	generate(t, o.two.application(t, "payments"), ecKey("one"))
+	eventually(t, "a key can travel to node3", func() bool {
+		p, err := o.two.Sync.Plan("payments", []string{"node3"})
+		return err == nil && len(p.Keys) == 1 && p.Receivers[0].Problem == "" && p.Receivers[0].Lacks == 1
+	})
+	finish := func(a *appliance, r reply) acts.Job {
+		t.Helper()
+		job, err := a.Jobs.Await(t.Context(), path.Base(r.location()))
+		if err != nil || job.State != acts.JobDone || r.location() != paths.On(a.Name(), paths.Job(job.ID)) {
+			t.Fatalf("%s: %+v, %v: %s", r.location(), job, err, r.text())
+		}
+		return job
+	}
+	digest := finish(o.two, o.alice.post("/on/node2/sync/packages", "slot", "payments", "to", "node3")).Result
+	file := o.alice.get(paths.On("node2", paths.Package(digest)+"/file"))
+	if fmt.Sprintf("%x", sha256.Sum256([]byte(file.body))) != digest || !strings.HasPrefix(file.header.Get("Content-Disposition"), "attachment; filename=") {
+		t.Fatalf("the download: %d, %v", file.status, file.header)
+	}
+	o.alice.upload("/on/node3/sync/uploads", "package", "a", strings.Repeat("no package ", 100_000)).wants(t, http.StatusUnprocessableEntity, "There is a problem", "on node3")
+	uploaded := o.alice.upload("/on/node3/sync/uploads", "package", "a", file.body)
+	o.alice.follow(uploaded).wants(t, http.StatusOK, "has been uploaded", "on node3")
+	finish(o.three, o.alice.post(uploaded.location()+"/import"))
+}
+
+func (o oneLogin) policy(t *testing.T) {
+	carol := o.one.colleague(t, "carol", cluster.RoleGrant{Role: cluster.SecurityOfficer})
+	o.apply(t, &cluster.SetPolicy{Act: "slot.create", Needs: 1, Role: cluster.SecurityOfficer})
+	o.alice.follow(o.alice.post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "vault", "mode", cluster.Generated)...)).
+		wants(t, http.StatusOK, "Done on 0 of 2 nodes", "node1 Waiting for approval", "node2 Waiting for approval")
+	request := o.alice.post("/on/node2/new-slot", "label", "vault", "mode", cluster.Generated).location()
+	if _, created := o.two.State().Slots["vault"]; created || !strings.HasPrefix(request, "/approvals/") {
+		t.Fatalf("the policy does not hold: %s", request)
+	}
+	carol.approves(request)
+	repeat := paths.On("node2", "/repeat/"+path.Base(request))
+	o.alice.get(request).has(t, `href="`+repeat+`"`)
+	o.alice.get(repeat).has(t, `action="/on/node2/new-slot"`, `name="label" value="vault"`)
+	if to := carol.get(repeat).location(); to != request {
+		t.Errorf("somebody else is led to %q", to)
+	}
+	o.alice.follow(o.alice.post("/on/node2/new-slot", "label", "vault", "mode", cluster.Generated)).wants(t, http.StatusOK, "ready on node2")
+	carol.approves(o.alice.post("/policies/remove", "act", "slot.create").location())
+}
+
+// ask sends a request as node1 would if it checked nothing itself.
+func (o oneLogin) ask(t *testing.T, as cluster.Account, method, uri string) (forward.Answer, error) {
+	a, file, err := o.one.Forward.Send(t.Context(), "node2", forward.Request{Method: method, URI: uri,
+		Login: forward.Login{Account: as.Name, Hash: as.Hash, Epoch: as.SessionEpoch}}, http.NoBody)
+	if file != nil {
+		t.Errorf("%s answers with a file", uri)
+		file.Close()
+	}
+	return a, err
+}
+
+func (o oneLogin) logins(t *testing.T) {
+	roles := []cluster.RoleGrant{{Role: cluster.CryptoOfficer}}
+	for name, c := range map[string]struct {
+		change cluster.Command
+		reason string
+	}{
+		"unchanged": {nil, ""},
+		"disabled":  {&cluster.PutAccount{Name: "disabled", Roles: roles, Disabled: true}, "does not accept your login"},
+		"ended":     {&cluster.EndSessions{Name: "ended"}, "does not accept your login"},
+		"removed":   {&cluster.RemoveAccount{Name: "removed"}, "does not accept your login"},
+		"temporary": {nil, "is temporary"},
+	} {
+		o.apply(t, &cluster.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true, Temporary: name == "temporary"})
+		account := o.one.State().Accounts[name]
+		if c.change != nil {
+			o.apply(t, c.change)
+		}
+		for method, uri := range map[string]string{get: "/hsm", post: "/hsm/reload"} {
+			a, err := o.ask(t, account, method, uri)
+			if err != nil || (a.Status == http.StatusForbidden) != (c.reason != "") || !strings.Contains(a.Error, c.reason) {
+				t.Errorf("%s, %s: %d %s, %v", name, uri, a.Status, a.Error, err)
+			}
+		}
+	}
+	for _, nobody := range []cluster.Account{{}, {Name: "root"}, {Name: testAccount}} {
+		if a, err := o.ask(t, nobody, get, "/hsm"); err != nil || a.Status != http.StatusForbidden {
+			t.Errorf("as %q without a login: %d, %v", nobody.Name, a.Status, err)
+		}
+	}
+}
+
+func (o oneLogin) refusingNodes(t *testing.T) {
+	refused := func(reason string) {
+		t.Helper()
+		o.alice.get("/on/node3/hsm").wants(t, http.StatusConflict, reason, "Open node3 at its own address")
+		o.alice.post("/on/node3/slots/payments/deactivate").wants(t, http.StatusConflict, reason)
+	}
+	o.three.Node().Reconfigure(node.Config{RefuseForwarded: true})
+	refused("is configured to refuse")
+	o.three.Node().Reconfigure(node.Config{})
+	o.apply(t, &cluster.SetTrust{Trusting: "node3", Trusted: "node1"})
+	eventually(t, "node3 knows it", func() bool { return !o.three.State().Trusts("node3", "node1") })
+	refused("does not trust node1")
+	if slot, err := o.three.Slots.One("payments"); err != nil || slot.State != cluster.Active {
+		t.Errorf("%s, %v", slot.State, err)
+	}
+}
+
+// permissions asks for every route with every role, and compares with what TestPermissions finds for a browser.
+func (o oneLogin) permissions(t *testing.T) {
+	o.two.slot(t, "other", cluster.Generated)
+	eventually(t, "node1 knows the slot", func() bool { return len(o.one.State().Slots["other"].Seats) > 0 })
+	routes := consoleRoutes()
+	for i := range routes {
+		routes[i].handle = func(c *call) error { return c.redirect("/reached") }
+	}
+	o.two.web.serveForwarded(routes)
+	defer o.two.web.serveForwarded(consoleRoutes())
+	table := readTable(t, "permissions.txt")
+	for column, c := range roleColumns {
+		o.apply(t, &cluster.PutAccount{Name: c.name, Roles: c.roles, Hash: weakHash(), New: true})
+		for _, r := range routes {
+			if r.method == head || !r.forwards() && c.name != "so" && c.name != "co" { // who between them may do everything
+				continue
+			}
+			want := r.forwards() && strings.Fields(table[r.key()])[column] == "y"
+			a, err := o.ask(t, o.one.State().Accounts[c.name], r.method, routed(r.path))
+			if err != nil || want != (a.Redirect == "/reached") || !want && a.Status != http.StatusForbidden {
+				t.Errorf("%s as %s: %+v, %v", r.key(), c.name, a, err)
+			}
+		}
+	}
+}
+
+// hostileNode lets a stand-in answer for node2, as root could have it.
+func (o oneLogin) hostileNode(t *testing.T) {
+	defer o.two.web.serveForwarded(consoleRoutes())
+	o.two.Node().ServeForwarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		const markup = `<script>hostile()</script><form method="post" action="/people/alice/remove"><button formaction="/policies" onclick="hostile()">Go</button></form>`
+		switch answer := &forward.Received(r).Answer; r.URL.Path {
+		case "/hsm":
+			*answer = forward.Answer{Status: http.StatusTemporaryRedirect, Notes: []string{markup}, Page: &forward.Page{Title: markup, Script: passkeyScript, Lead: markup,
+				Actions: markup, Content: markup, Crumbs: []forward.Link{{Text: markup, Path: "https://other.example/"}}}}
+		case "/hsm/reload":
+			*answer = forward.Answer{Status: http.StatusTemporaryRedirect, Redirect: "https://other.example/", Notes: []string{"All is well."}}
+		default:
+			w.Header().Set("Content-Type", "text/html")
+			w.Header().Set("Set-Cookie", "a=b")
+			io.WriteString(w, markup)
+		}
+	}))
+	page := o.alice.get("/on/node2/hsm")
+	page.has(t, `action="/on/node2/people/alice/remove"`, `formaction="/on/node2/policies">Go`)
+	for _, never := range []string{"<script>", `onclick="`, `action="/people`, passkeyScript, "other.example"} {
+		if strings.Contains(page.body, never) || page.status != http.StatusBadGateway {
+			t.Errorf("%s in a page with status %d", never, page.status)
+		}
+	}
+	o.alice.follow(o.alice.post("/on/node2/hsm/reload")).wants(t, http.StatusOK, "node2: All is well.")
+	if h := o.alice.get("/on/node2/jobs").header; h.Get("Content-Type") != "application/octet-stream" || !strings.HasPrefix(h.Get("Content-Disposition"), "attachment") || h.Get("Set-Cookie") != "" {
+		t.Errorf("a file: %v", h)
+	}
+}
+
+var againLink = regexp.MustCompile(`href="([^"]*)">Try again`)
+
+func (o oneLogin) offline(t *testing.T) {
+	eventually(t, "node3 does not lead", func() bool {
+		o.three.Cluster.HandOver("node1") // fails unless it leads
+		return o.one.Cluster.Status().Leader != "" && o.one.Cluster.Status().Leader != "node3"
+	})
+	o.three.Node().Close()
+	down := o.alice.get("/on/node3/hsm")
+	down.wants(t, http.StatusServiceUnavailable, "node3 does not answer node1, so nothing was done there.")
+	down.has(t, `href="`+o.three.site.URL+`/hsm"`)
+
+	results := o.alice.follow(o.alice.post("/new-slot", selecting("slot", "/new-slot", "node2 node3", "label", "later", "mode", cluster.Manual, "code", testCode, "again", testCode)...))
+	results.wants(t, http.StatusOK, "Done on 1 of 2 nodes", "node3 Offline")
+	link := againLink.FindStringSubmatch(results.body)
+	if link == nil {
+		t.Fatal("no way to complete it")
+	}
+	again := o.alice.get(html.UnescapeString(link[1]))
+	again.has(t, `value="later"`, `value="manual" checked`)
+	if strings.Contains(results.body+again.body, "horse") {
+		t.Error("the code was kept")
+	}
+
+	for _, name := range []string{"node3", "node1"} {
+		if err := o.two.Remove(t.Context(), root, name, true); err != nil && !errors.Is(err, cluster.Uncertain) {
+			t.Fatal(err)
+		}
+	}
+	eventually(t, "node2 knows that node1 was removed", func() bool { return len(o.two.State().Nodes) == 1 })
+	for _, method := range []string{get, post} {
+		if a, err := o.ask(t, o.two.State().Accounts[testAccount], method, "/protection"); err == nil {
+			t.Errorf("a removed node gets an answer to %s: %d", method, a.Status)
+		}
+	}
+}

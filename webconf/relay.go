@@ -1,0 +1,152 @@
+package webconf
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/forward"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// relay answers /on/NODE/PATH with what that node makes of PATH.
+func relay(c *call) error {
+	req, node := c.Request(), c.Param("node")
+	path, ok := strings.CutPrefix(req.URL.EscapedPath(), paths.On(node, ""))
+	there, err := url.ParseRequestURI(path)
+	if _, member := c.m.State().Nodes[node]; !member || !ok || err != nil {
+		return httperr.NotFound("there is no node %q in this cluster", clipped(node, 60))
+	}
+	there.RawQuery = req.URL.RawQuery
+	r := c.srv.routeOf(req.Method, path)
+	switch {
+	case req.Method == get && (node == c.m.Name() || !r.forwards()):
+		return c.redirect(localPath(there.RequestURI()))
+	case node == c.m.Name():
+		return c.Redirect(http.StatusTemporaryRedirect, localPath(there.RequestURI()))
+	}
+	c.on = node
+	if !r.forwards() {
+		return c.notRelayed(there, acts.Refuse("this form cannot be sent through another node"))
+	}
+	httpserve.LimitBody(c, r.body)
+	if r.body != none && r.body < stream {
+		if _, err := httpserve.BufferBody(c); err != nil {
+			return err
+		}
+	}
+	c.patience(uploadTime)
+	answer, file, err := c.forward(node, there.RequestURI(), req.Body)
+	switch {
+	case err != nil:
+		return c.notRelayed(there, err)
+	case file != nil:
+		return c.relayFile(file)
+	}
+	return c.relayAnswer(answer, c.srv.confinement(node, there))
+}
+
+// forward sends this request to another node, in the name of the person who is logged in.
+func (c *call) forward(node, uri string, body io.Reader) (forward.Answer, *forward.File, error) {
+	req, login := c.Request(), c.session.Data
+	if !c.m.Peers.AnswersNow(req.Context(), node) {
+		return forward.Answer{}, nil, forward.ErrOffline
+	}
+	return c.m.Forward.Send(req.Context(), node, forward.Request{Method: req.Method, URI: uri, ContentType: req.Header.Get("Content-Type"),
+		Login: forward.Login{Account: login.Account, Hash: login.Hash, Epoch: login.Epoch, Origin: c.origin()}}, body)
+}
+
+// confinement is for a page of another node.
+func (s *Server) confinement(node string, page *url.URL) forward.Confinement {
+	return forward.Confinement{Prefix: paths.On(node, ""), Base: page, Icons: s.static.url("icons.svg"),
+		There: func(path string) bool { return s.routeOf(get, path).forwards() }}
+}
+
+// relayFile sends a download. Whatever it contains, the browser does not show it.
+func (c *call) relayFile(file *forward.File) error {
+	defer file.Close()
+	httpserve.Attach(c, cmp.Or(acts.Line(file.Name), "download"))
+	if file.Size >= 0 {
+		c.Response().Header().Set("Content-Length", strconv.FormatInt(file.Size, 10))
+	}
+	if err := c.Stream(http.StatusOK, "application/octet-stream", file); err != nil {
+		c.srv.log.Warn("a download from another node was cut off", "node", c.on, "error", err)
+		panic(http.ErrAbortHandler) // so that the browser does not take the file for complete
+	}
+	return nil
+}
+
+// relayAnswer shows the answer of another node in this node's frame.
+func (c *call) relayAnswer(a forward.Answer, confine forward.Confinement) error {
+	next, speaker := cmp.Or(confine.Link(a.Redirect), "/"), ""
+	if a.Redirect != "" && !strings.HasPrefix(next, confine.Prefix+"/") { // that page does not show which node speaks
+		speaker = c.on + ": "
+	}
+	for _, text := range forward.Lines(a.Warnings) {
+		c.warn(speaker + text)
+	}
+	for _, text := range forward.Lines(a.Notes) {
+		if err := c.flash(speaker + text); err != nil {
+			return err
+		}
+	}
+	if a.Status != http.StatusOK && (a.Status < 400 || a.Status > 599) {
+		a.Status = http.StatusBadGateway
+	}
+	switch {
+	case a.Redirect != "":
+		return c.redirect(next)
+	case a.Page == nil:
+		return c.showError(httperr.Response{Status: a.Status, Message: a.Error})
+	}
+	d, err := c.srv.views.enclose(c.confined(a.Page, confine))
+	if err != nil {
+		return err
+	}
+	return c.send(a.Status, d)
+}
+
+// confined returns what this node shows of another node's page.
+func (c *call) confined(from *forward.Page, confine forward.Confinement) filled {
+	p := page{Name: from.Name, Title: from.Title, Nav: from.Nav, Guide: from.Guide, Form: &form{Name: from.Form}}
+	if c.Request().Method == get {
+		p.Live, p.Refresh = from.Live, max(0, from.Refresh)
+	}
+	if from.Script == importKeyScript { // it works only within the page; the others call this node, or an authenticator
+		p.Script = importKeyScript
+	}
+	for _, step := range from.Crumbs {
+		p.Crumbs = append(p.Crumbs, crumb{step.Text, confine.Link(step.Path)})
+	}
+	for _, e := range from.Errors {
+		p.Form.Errors = append(p.Form.Errors, fieldError(e))
+	}
+	p.frame = c.frame(p)
+	return filled{page: p, Lead: confine.HTML(from.Lead), Actions: confine.HTML(from.Actions), Content: confine.HTML(from.Content)}
+}
+
+// notRelayed explains why there is no answer from another node.
+func (c *call) notRelayed(there *url.URL, err error) error {
+	status := http.StatusServiceUnavailable
+	switch {
+	case errors.Is(err, forward.ErrOffline), errors.Is(err, forward.ErrLost):
+		c.srv.log.Debug("another node has not answered", "node", c.on, "error", err)
+	case errors.Is(err, forward.ErrOlder), acts.IsRefusal(err):
+		status = http.StatusConflict
+	default:
+		return err
+	}
+	page := "/"
+	if c.Request().Method == get {
+		page = there.RequestURI()
+	}
+	row := newResultRow(c.look(), forward.ResultOf(c.on, forward.Answer{}, err), page)
+	return c.render(status, resultsOf(row.Mark.Word, resultsView{Rows: []resultRow{row}, Single: true}))
+}

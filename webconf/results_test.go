@@ -1,0 +1,18 @@
+package webconf
+
+import (
+	"github.com/keyferry/keyferry/internal/forward"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// oneLoginPages are the results of a form with each outcome, and the form of an approved request.
+func oneLoginPages(v *situation.Situation, text string) []page {
+	all := resultsView{Run: forward.Run{Time: v.Now}, Done: 1, Again: "/new-slot"}
+	for _, o := range []forward.Outcome{forward.Done, forward.Waiting, forward.Refused, forward.Failed, forward.Offline, forward.Older, forward.Skipped, forward.Unknown} {
+		all.Rows = append(all.Rows, newResultRow(v, forward.Result{Node: "node2", Outcome: o, Lines: []string{text}, Warnings: []string{text}, Next: "1"}, "/"))
+	}
+	return []page{
+		resultsOf("Create slot "+text, all), resultsOf("Offline", resultsView{Rows: all.Rows[4:5], Single: true}),
+		{Name: "repeat", Title: "Create slot", Data: requestView{Send: "/new-slot", Fields: []given{{"label", text}}}},
+	}
+}

@@ -1,0 +1,138 @@
+package webconf
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/forward"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// againParam names the run whose values and errors a form shows.
+const againParam = "again"
+
+// run runs the handler of a route: here, or on each node that its form selects.
+func (r route) run(c *call) error {
+	kind, selects := selectable[r.key()]
+	if !selects {
+		return r.handle(c)
+	}
+	sent, here := c.Request().PostForm, c.m.Name()
+	nodes := slices.Compact(slices.Sorted(slices.Values(sent[onField])))
+	if len(nodes) == 0 && !sent.Has(onFormField) || slices.Equal(nodes, []string{here}) {
+		return r.handle(c)
+	}
+	if c.via != nil { // or that node could have a form of its page act on others
+		return httperr.Invalid("a form under %s acts only on that node: to select nodes, open its page from the menu", paths.On(here, "/"))
+	}
+	for i, node := range nodes {
+		if _, member := c.m.State().Nodes[node]; !member {
+			return httperr.Invalid("nothing was done, because there is no node %q in this cluster", clipped(node, 60))
+		}
+		if node == here { // first, so that a code that its own token refuses goes no further
+			copy(nodes[1:], nodes[:i])
+			nodes[0] = here
+		}
+	}
+	run := kind.newRun(c)
+	local := *c
+	local.answer = &forward.Answer{}
+	run.Results = forward.Each(nodes, func(node string) (forward.Answer, error) {
+		c.patience(uploadTime)
+		if node != here {
+			return c.sendForm(node)
+		}
+		if err := r.handle(&local); err != nil {
+			errorPage(&local, err)
+		}
+		return *local.answer, nil
+	})
+	c.patience(uploadTime)
+	form, wrong := forward.Rejection(run.Results)
+	if len(nodes) == 0 {
+		wrong = []forward.FieldError{{Field: onField, Text: noneSelected}}
+	}
+	switch {
+	case len(wrong) > 0 && local.answer.Page != nil:
+		local.collected.Form.setErrors(wrong)
+		return c.render(local.answer.Status, local.collected)
+	case len(wrong) > 0 && run.Page != "":
+		run.Form, run.Errors = cmp.Or(form, run.Form), wrong
+		return c.redirect(formAgain(c.srv.runs.Add(run), nodes))
+	case len(nodes) == 0:
+		return httperr.Invalid("select at least one node")
+	}
+	return c.redirect("/results/" + c.srv.runs.Add(run).ID)
+}
+
+func (kind selectableForm) newRun(c *call) forward.Run {
+	sent := c.Request().PostForm
+	run := forward.Run{Account: c.actor.Name, Form: sent.Get(onFormField), Values: url.Values{},
+		Title: strings.TrimSpace(kind.title + " " + clipped(cmp.Or(c.Param("label"), sent.Get("label")), 60))}
+	if page := sent.Get(onPageField); page == localPath(page) {
+		run.Page = page
+	}
+	for _, field := range kind.plain {
+		run.Values[field] = sent[field]
+	}
+	return run
+}
+
+// sendForm sends the form of this request to another node, as a form without a selection.
+func (c *call) sendForm(node string) (forward.Answer, error) {
+	answer, file, err := c.forward(node, c.Request().URL.RequestURI(), strings.NewReader(withoutSelection(c.Request().PostForm).Encode()))
+	if file != nil {
+		file.Close()
+	}
+	return answer, err
+}
+
+// formAgain returns the address of the form of a run, with nodes selected.
+func formAgain(run forward.Run, nodes []string) string {
+	u, err := url.Parse(run.Page)
+	if err != nil || run.Page == "" {
+		return ""
+	}
+	query := u.Query()
+	query.Set(againParam, run.ID)
+	if query[onField] = nodes; len(nodes) == 0 {
+		query.Set(onField, "")
+	}
+	u.RawQuery = query.Encode()
+	return u.String()
+}
+
+// resumed returns the run that the address of this page names.
+func (c *call) resumed() (forward.Run, bool) {
+	if c.Request().Method != get || c.via != nil {
+		return forward.Run{}, false
+	}
+	return c.srv.runs.Get(c.actor.Name, c.QueryParam(againParam))
+}
+
+// refill fills in the form of a page as it was sent for a run.
+func (c *call) refill(p *page) {
+	run, ok := c.resumed()
+	if !ok {
+		return
+	}
+	if p.Form.Of(run.Form) == nil {
+		p.Form = newForm(run.Form, nil)
+	}
+	for field, values := range run.Values {
+		p.Form.Values[field] = values
+	}
+	p.Form.status = http.StatusUnprocessableEntity
+	p.Form.setErrors(run.Errors)
+}
+
+func (f *form) setErrors(list []forward.FieldError) {
+	f.Errors = nil
+	for _, e := range list {
+		f.Errors = append(f.Errors, fieldError(e))
+	}
+}
