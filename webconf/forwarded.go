@@ -23,7 +23,7 @@ func (s *Server) serveForwarded(routes []route) {
 		s.routes[r.key()] = r
 		routes[i].handle = func(c *call) error {
 			if !r.forwards() {
-				return httperr.New(http.StatusForbidden, api.Denied, "%s does not offer this through another node", c.m.Name())
+				return httperr.New(http.StatusForbidden, api.Denied, "node %s does not offer this through another node", c.m.Name())
 			}
 			if r.method == post {
 				if err := c.m.Forward.Record(c.Request()); err != nil {
@@ -46,7 +46,7 @@ func (c *call) fromNode() error {
 	}
 	l := c.via.Login
 	if !(authn.Login{Hash: l.Hash, Epoch: l.Epoch}).ValidFor(c.m.State().Accounts[l.Account]) {
-		return httperr.New(http.StatusForbidden, api.Denied, "%s does not accept your login: the account has changed, or its sessions were ended", c.m.Name())
+		return httperr.New(http.StatusForbidden, api.Denied, "node %s does not accept your login: the account has changed, or its sessions were ended", c.m.Name())
 	}
 	c.actor = cluster.Actor{Kind: cluster.ByAccount, Name: l.Account}
 	return nil

@@ -168,7 +168,7 @@ func (o oneLogin) pages(t *testing.T) {
 		got.wants(t, http.StatusOK, "on node2")
 		shown := mainPart.FindString(got.body)
 		for _, tag := range []string{"<h2", "<table", "<form", "<select", "<button", "<details", `type="password"`, `type="file"`} {
-			if a, b := strings.Count(shown, tag), strings.Count(mainPart.FindString(want.body), tag); a != b {
+			if a, b := strings.Count(shown, tag), strings.Count(mainPart.FindString(want.body), tag); a != b && page != "/identity/keys" { // without the owner's form
 				t.Errorf("%s: %d times %s, and at node2 %d", page, a, tag, b)
 			}
 		}

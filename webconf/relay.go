@@ -143,10 +143,12 @@ func (c *call) notRelayed(there *url.URL, err error) error {
 	default:
 		return err
 	}
-	page := "/"
+	title, page := "Nothing was done", "/"
 	if c.Request().Method == get {
-		page = there.RequestURI()
+		title, page = "Not available", there.RequestURI()
+	} else if errors.Is(err, forward.ErrLost) {
+		title = "Outcome unknown"
 	}
 	row := newResultRow(c.look(), forward.ResultOf(c.on, forward.Answer{}, err), page)
-	return c.render(status, resultsOf(row.Mark.Word, resultsView{Rows: []resultRow{row}, Single: true}))
+	return c.render(status, resultsOf(title, resultsView{Rows: []resultRow{row}, Single: true}))
 }

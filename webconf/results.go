@@ -66,10 +66,10 @@ func newResultRow(s *situation.Situation, r forward.Result, page string) resultR
 		row.Mark = words.Mark{Tone: "bad", Icon: "bad", Word: "Failed"}
 	case forward.Offline:
 		row.Mark = words.Mark{Tone: "warn", Icon: "warn", Word: "Offline"}
-		say(r.Node + " does not answer " + s.Node + ", so nothing was done there.")
+		say("Node " + r.Node + " does not answer " + s.Node + ", so nothing was done there.")
 	case forward.Older:
 		row.Mark = words.Mark{Tone: "warn", Icon: "warn", Word: "Older version"}
-		say(r.Node + " runs an older version that cannot be used through another node, so nothing was done there.")
+		say("Node " + r.Node + " runs an older version that cannot be used through another node, so nothing was done there.")
 	case forward.Skipped:
 		row.Mark, row.Link = words.Mark{Tone: "mute", Icon: "info", Word: "Not tried"}, crumb{}
 		say("Another token has refused the code, so it was not tried here.")

@@ -38,7 +38,7 @@ func TestScriptInABrowser(t *testing.T) {
 	site := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f, ok := files.files[path.Base(r.URL.Path)]; ok {
 			w.Header().Set("Content-Type", f.kind)
-			w.Write(f.plain)
+			w.Write(f.plain())
 			return
 		}
 		if cookie, err := r.Cookie(zoneCookie); err == nil {

@@ -40,7 +40,7 @@ func (p *Peer) ServeKey(w http.ResponseWriter, r *http.Request) {
 	}
 	stated, err := p.stateKey()
 	if err != nil {
-		refuse(w, fmt.Errorf("%s cannot decrypt forms from other nodes now: %w", p.h.Name(), err))
+		refuse(w, fmt.Errorf("node %s cannot decrypt forms from other nodes now: %w", p.h.Name(), err))
 		return
 	}
 	w.Header().Set(kindHeader, kindAnswer)

@@ -67,10 +67,10 @@ func refuse(w http.ResponseWriter, reason error) {
 // admit refuses a node that may not speak for people here.
 func (p *Peer) admit(from string) error {
 	if p.around.Refuses() {
-		return fmt.Errorf("%s is configured to refuse requests through other nodes", p.h.Name())
+		return fmt.Errorf("node %s is configured to refuse requests through other nodes", p.h.Name())
 	}
 	if !p.h.State().Trusts(p.h.Name(), from) {
-		return fmt.Errorf("%s does not trust %s, so it refuses requests through that node", p.h.Name(), from)
+		return fmt.Errorf("node %s does not trust %s, so it refuses requests through that node", p.h.Name(), from)
 	}
 	return p.h.Member()
 }
