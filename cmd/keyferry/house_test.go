@@ -149,7 +149,7 @@ var owners = map[string][]string{
 	"github.com/yuin/goldmark":     {"internal/guides"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
 	"golang.org/x/crypto":          {"internal/certs", "internal/demo", "internal/keyfile", "node", "pubkey"},
-	"net/http":                     {"internal/openapi", "internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/demo", "internal/notify/send", "internal/outward"},
+	"net/http":                     {"internal/openapi", "internal/api", "internal/apiserver", "internal/httperr", "internal/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/authn", "internal/daemon", "internal/demo", "internal/notify/send", "internal/outward", "internal/forward"},
 }
 
 // TestHouse compares the imports with the picture.
