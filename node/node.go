@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/backups"
@@ -114,6 +115,7 @@ type Node struct {
 	started   time.Time
 	reporter  atomic.Pointer[notify.Reporter]
 	console   atomic.Pointer[http.Handler] // for forwarded requests
+	findings  atomic.Pointer[func(*Member) *acts.Findings]
 	registry  *modules.Registry
 	entrance  *Entrance
 	codes     *startCodes

@@ -50,7 +50,11 @@ func newPeers(m *Member) *Peers { return &Peers{m: m, seen: map[string]acts.Seen
 func (p *Peers) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+healthPath, func(w http.ResponseWriter, r *http.Request) {
-		acts.Respond(w, http.StatusOK, p.own())
+		h := p.own()
+		if find := p.m.node.findings.Load(); find != nil {
+			h.Findings = (*find)(p.m)
+		}
+		acts.Respond(w, http.StatusOK, h)
 	})
 	mux.HandleFunc("POST "+certifyPath, func(w http.ResponseWriter, r *http.Request) {
 		var q certifyRequest
@@ -98,6 +102,9 @@ func (p *Peers) onceReady(next http.Handler) http.Handler {
 		next.ServeHTTP(w, r)
 	})
 }
+
+// SetFindings gives the node what it tells other nodes of its problems. find must not block: a late answer counts as none.
+func (n *Node) SetFindings(find func(*Member) *acts.Findings) { n.findings.Store(&find) }
 
 // own is this node's health.
 func (p *Peers) own() acts.Health {

@@ -1,10 +1,12 @@
 package webconf
 
 import (
+	"slices"
+
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // attention is what the header counts on every page.
@@ -17,29 +19,84 @@ type attention struct {
 	Stale *situation.Problem
 }
 
-func attentionOf(v *situation.Situation, problems []situation.Problem, actor cluster.Actor) attention {
+func attentionOf(v *situation.Situation, alerts []situation.Alert, actor cluster.Actor) attention {
 	a := attention{Decisions: approvals.WaitFor(v.State, actor, v.Now)}
-	for _, p := range problems {
-		if p.Severity == situation.Info || p.Passing() {
-			continue
-		}
-		if a.Alerts++; a.Alerts == 1 {
-			a.AlertTone = p.Severity
-		}
+	if a.Alerts = len(counted(alerts)); a.Alerts > 0 {
+		a.AlertTone = alerts[0].Severity
 	}
-	if !v.Status.Quorum || v.Apart != nil {
-		a.Stale = &problems[0]
+	if !v.Current() {
+		a.Stale = &alerts[0].Causes[0]
 	}
 	return a
 }
 
-// nodeMarks returns the state of each node.
-func nodeMarks(v *situation.Situation, problems []situation.Problem) map[string]words.Mark {
-	marks, troubled := map[string]words.Mark{}, situation.Troubled(problems)
-	for _, name := range v.Names() {
-		if marks[name] = v.HealthMark(name); marks[name].Tone == "ok" && troubled[name] {
-			marks[name] = situation.NeedsAttention
+// counted returns the alerts without the notes, which come last.
+func counted(alerts []situation.Alert) []situation.Alert {
+	if i := slices.IndexFunc(alerts, situation.Alert.Note); i >= 0 {
+		return alerts[:i]
+	}
+	return alerts
+}
+
+type alertsView struct {
+	Alerts, Notes []alertView
+	Unheard       []string // nodes whose own problems are not known
+}
+
+// An alertView is an alert in which nothing is said twice.
+type alertView struct {
+	situation.Problem             // the heading, with the remedy and link that all causes share
+	Causes, Effects   problemList // no causes if there is only one
+}
+
+// A problemList has its first problems in view, and the rest folded.
+type problemList struct{ First, Rest []situation.Problem }
+
+func newProblemList(list []situation.Problem) problemList {
+	const inView = 5
+	n := min(len(list), inView)
+	return problemList{list[:n], list[n:]}
+}
+
+func alertsPage(c *call) error {
+	return c.show(page{Name: "alerts", Title: "Alerts", Nav: paths.Alerts, Live: true, Data: newAlertsView(c.look())})
+}
+
+func newAlertsView(v *situation.Situation) alertsView {
+	view := alertsView{Unheard: v.Unheard()}
+	for _, a := range v.Alerts() {
+		if a.Note() {
+			view.Notes = append(view.Notes, newAlertView(a))
+		} else {
+			view.Alerts = append(view.Alerts, newAlertView(a))
 		}
 	}
-	return marks
+	return view
+}
+
+func newAlertView(a situation.Alert) alertView {
+	view := alertView{Problem: a.Causes[0], Effects: newProblemList(a.Effects)}
+	view.Severity, view.Text = a.Severity, a.Text()
+	if len(a.Causes) == 1 {
+		return view
+	}
+	causes := slices.Clone(a.Causes)
+	for _, p := range causes {
+		if p.Remedy != view.Remedy {
+			view.Remedy = ""
+		}
+		if p.Path != view.Path {
+			view.Path = ""
+		}
+	}
+	for i := range causes {
+		if view.Remedy != "" {
+			causes[i].Remedy = ""
+		}
+		if view.Path != "" {
+			causes[i].Path = ""
+		}
+	}
+	view.Causes = newProblemList(causes)
+	return view
 }

@@ -69,8 +69,8 @@ func (c *call) frame(p page) frame {
 
 // surround fills in what a person who may view the cluster sees around a page.
 func (f *frame) surround(v *situation.Situation, _ page, counterpart string) {
-	problems := v.Problems()
+	alerts := v.Alerts()
 	f.state, f.Menu = v.State, menu
-	f.attention = attentionOf(v, problems, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
-	f.Nodes = nodeLinks(v, nodeMarks(v, problems), f.On, counterpart)
+	f.attention = attentionOf(v, alerts, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
+	f.Nodes = nodeLinks(v, v.NodeMarks(alerts), f.On, counterpart)
 }

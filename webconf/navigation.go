@@ -67,6 +67,7 @@ var menu = []section{
 
 // headerTabs are reached from the header, and are in no section.
 var headerTabs = []tab{
+	{"Alerts", paths.Alerts, "alerts", "when-something-is-wrong", cluster.MayView},
 	{"Approvals", "/approvals", "approvals", "people-and-approvals", cluster.MayView},
 	{"Jobs", "/jobs", "jobs", "console", cluster.MayView},
 	{"Your account", "/account", "account", "logging-in", loggedIn},

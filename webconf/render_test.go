@@ -99,6 +99,7 @@ func failed(name, text string) *form {
 func plainPages(v *situation.Situation, text string) []page {
 	list := []page{
 		{Name: "status", Title: "Status", Nav: "/", Data: newStatusView(v)},
+		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: newAlertsView(v)},
 		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmsOf(v, text)},
 		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: newHSMView(v, hsms.Overview{}, nil, false)},
 		{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: newRestartView(v)},

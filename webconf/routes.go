@@ -82,6 +82,7 @@ func loginRoutes() []route {
 func slotRoutes() []route {
 	return []route{
 		{get, "/", cluster.MayView, statusPage, none},
+		{get, paths.Alerts, cluster.MayView, alertsPage, none},
 		{get, "/hsm", cluster.MayView, hsmPage, none},
 		{post, "/hsm/reload", cluster.MayManageSlots, reloadModule, small},
 		{get, "/hsm/modules", cluster.MayView, modulesPage, none},

@@ -45,7 +45,7 @@ func plainSituation(nodes, slots, keys int) *situation.Situation {
 		v.State.Nodes[name] = cluster.Node{Name: name, Serial: "0123456789abcdef", PeerAddress: name + ".example:8443", WebURL: "https://" + name + ".example:8444",
 			Version: "1.0", Protocol: cluster.Protocol, Status: cluster.Connected, Joined: now.Add(-time.Hour),
 			Protector: []string{cluster.ByFile, cluster.ByPassphrase, cluster.ByTPM, cluster.ByCredential, ""}[i%5]}
-		v.Seen[name] = acts.Seen{Answers: true, Last: now, Health: acts.Health{Node: name, Version: "1.0", Time: now, Admin: true, HoldsOwner: i == 0}, Clock: acts.Clock{Known: true, Ahead: 20 * time.Millisecond}}
+		v.Seen[name] = acts.Seen{Answers: true, Last: now, Health: acts.Health{Node: name, Version: "1.0", Time: now, Admin: true, HoldsOwner: i == 0, Findings: &acts.Findings{}}, Clock: acts.Clock{Known: true, Ahead: 20 * time.Millisecond}}
 		if i < 5 {
 			v.Status.Voters = append(v.Status.Voters, name)
 		} else {
@@ -333,7 +333,7 @@ func TestProblems(t *testing.T) {
 	locked := plainSituation(1, 0, 0)
 	locked.State.Accounts["bob"] = cluster.Account{Name: "bob", Locks: []cluster.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
 	backUp(locked.State)
-	if a := attentionOf(locked, locked.Problems(), cluster.Actor{}); a.Alerts != 1 || a.Stale != nil {
+	if a := attentionOf(locked, locked.Alerts(), cluster.Actor{}); a.Alerts != 1 || a.Stale != nil {
 		t.Errorf("with a locked account, the header has %+v", a)
 	}
 }

@@ -47,6 +47,27 @@ type Health struct {
 
 	Overdue  []Overdue      `json:"overdue,omitempty"`
 	Unlisted map[string]int `json:"unlisted,omitempty"` // by slot: keys that are more than the cluster can list
+
+	Findings *Findings `json:"findings,omitempty"` // nil: it has not looked yet, or runs an older version
+}
+
+// Findings are the problems that only a node itself can know of.
+type Findings struct {
+	List []Finding `json:"list,omitempty"` // the most urgent first
+	More int       `json:"more,omitempty"` // how many are left out
+}
+
+// A Finding is a problem as the console of its node shows it.
+type Finding struct {
+	ID       string `json:"id"`
+	Kind     string `json:"kind"`
+	Node     string `json:"node,omitempty"`
+	Subject  string `json:"subject,omitempty"`
+	Severity string `json:"severity"`
+	Text     string `json:"text"`
+	Remedy   string `json:"remedy"`
+	Path     string `json:"path,omitempty"`
+	Action   string `json:"action,omitempty"`
 }
 
 // A ShareNeed is what a node waits for from custodians. It says how many have come, and never who.

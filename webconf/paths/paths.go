@@ -30,6 +30,8 @@ func Conflict(slot, fingerprint, other string) string {
 
 func Destroy(slot, fingerprint string) string { return Key(slot, fingerprint) + "/destroy" }
 
+const Alerts = "/alerts"
+
 const Waiting = "/sync/waiting"
 
 const Notifications = "/notifications"

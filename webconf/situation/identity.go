@@ -100,14 +100,3 @@ func Separate(list []Problem) (all []Problem) {
 	}
 	return all
 }
-
-// Troubled returns the nodes that problems worse than a note concern.
-func Troubled(list []Problem) map[string]bool {
-	nodes := map[string]bool{}
-	for _, p := range Separate(list) {
-		if p.Node != "" && p.Severity != Info {
-			nodes[p.Node] = true
-		}
-	}
-	return nodes
-}

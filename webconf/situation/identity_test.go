@@ -60,11 +60,3 @@ func TestIDsStay(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
-
-func TestTroubled(t *testing.T) {
-	closed := []Problem{{Identity: slotClosed.of("node1", "ca"), Severity: Bad}, {Identity: slotClosed.of("node2", "ca"), Severity: Bad}}
-	got := Troubled([]Problem{{Identity: ofAll(closed), Severity: Bad}, {Identity: restartNeeded.of("node3", ""), Severity: Info}, {Identity: noBackups.of("", ""), Severity: Warn}})
-	if len(got) != 2 || !got["node1"] || !got["node2"] {
-		t.Error(got)
-	}
-}

@@ -41,11 +41,11 @@ func (v *Situation) Problems() []Problem {
 			"It gets no updates and opens no slots, and this console shows old data. Its HSM and the keys in it were not changed.", "/removed", "Show next steps"}}
 	}
 	list := slices.Concat(v.quorumProblems(), v.theftProblems(), v.restoreProblems(), v.tokenProblems(), v.reportProblems(), v.slotProblems(), v.LimitProblems(), v.guestProblems(), v.appProblems(), v.stoppedRestarts(), v.keyProblems(), v.CertificateProblems(), v.WaitingProblems(), v.destructionProblems(), v.nodeProblems(), v.identityProblems(), v.consoleProblems(), v.lockProblems(), v.AuditProblems(), v.backupProblems(), v.escrowProblems(), v.signingProblems(), v.recipientProblems(), v.reloadProblems())
-	slices.SortStableFunc(list, func(a, b Problem) int {
-		return slices.Index(Severities, a.Severity) - slices.Index(Severities, b.Severity)
-	})
+	slices.SortStableFunc(list, byUrgency)
 	return list
 }
+
+func byUrgency(a, b Problem) int { return rank(a.Severity) - rank(b.Severity) }
 
 func (v *Situation) quorumProblems() []Problem {
 	if a := v.Apart; a != nil && v.Status.Quorum {

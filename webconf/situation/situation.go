@@ -19,7 +19,6 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // A Situation is what this node knows at one moment: what pages, banner and the API's status are made
@@ -180,22 +179,6 @@ func (v *Situation) Forecasts() []coverage.Forecast {
 		list = append(list, f)
 	}
 	return list
-}
-
-// NeedsAttention marks a node that answers and has a problem.
-var NeedsAttention = words.Mark{Tone: "warn", Icon: "warn", Word: "needs attention"}
-
-// HealthMark is a node as the node switcher shows it.
-func (v *Situation) HealthMark(name string) words.Mark {
-	seen := v.Seen[name]
-	closed := func(s seatOf) bool { return s.State != cluster.Active && s.ClosedBy == "" }
-	switch h := seen.Health; {
-	case !seen.Answers:
-		return words.Mark{Tone: "bad", Icon: "bad", Word: "offline"}
-	case !h.Admin || h.DiskFull || len(h.Modules)+len(h.Overdue)+len(h.Unlisted) > 0 || slices.ContainsFunc(v.seatsOn(name), closed):
-		return NeedsAttention
-	}
-	return words.Mark{Tone: "ok", Icon: "ok", Word: "healthy"}
 }
 
 const (

@@ -26,6 +26,7 @@ type Source struct {
 
 	backups    backupsCache
 	identities identitiesCache
+	findings   findingsCache
 }
 
 // Coverage compares all keys. The number changes whenever the result looks different.

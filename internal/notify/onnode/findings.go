@@ -47,11 +47,9 @@ func finding(p situation.Problem, node, console string) notify.Finding {
 	if !kind.Plain { // the text may quote an error of the node that it concerns
 		speaker = cmp.Or(p.Node, node)
 	}
-	if p.Text, p.Remedy = named(p.Text, speaker), named(p.Remedy, speaker); !strings.Contains(p.Text, p.Node) {
-		p.Text = p.Node + ": " + p.Text
-	}
+	p = p.ForOthers(speaker)
 	f := notify.Finding{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: acts.Line(p.Subject), Severity: p.Severity, Passing: p.Passing(),
-		Wording: notify.Wording{Text: clip(p.Text), Remedy: clip(p.Remedy), URL: p.Path}}
+		Wording: notify.Wording{Text: p.Text, Remedy: p.Remedy, URL: p.Path}}
 	if path := cmp.Or(p.Path, "/"); strings.HasPrefix(path, "/") && console != "" {
 		f.Wording.URL = console + path
 	}
@@ -63,12 +61,6 @@ func finding(p situation.Problem, node, console string) notify.Finding {
 		f.Wording.Text, f.Wording.Remedy = kind.Sentence(f.Node, f.Subject), details
 	}
 	return f
-}
-
-// named replaces the words by which the status page of a node refers to that node. A message is read elsewhere.
-func named(text, node string) string {
-	return strings.NewReplacer("This node", node, "this node", node, "this console", "the console of "+node, "this side", "the side of "+node,
-		"keep this one", "keep the one with "+node, " here.", " on "+node+".", " here until", " on "+node+" until").Replace(text)
 }
 
 // describe words a notice without its problem.
@@ -87,13 +79,4 @@ func describe(n cluster.Notice, state *cluster.State, console string, now time.T
 		w.URL = console + path
 	}
 	return w
-}
-
-// clip bounds a text, which may quote an error of any length.
-func clip(text string) string {
-	const most = 800
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") + "…"
 }

@@ -20,8 +20,9 @@ import (
 // protocol is the first in which nodes send notifications and replicate their ledger.
 const protocol = 4
 
-// Attach gives a node its reporter, which looks through the same source as the pages. The caller runs it.
+// Attach gives a node its reporter and its findings, which look through the same source as the pages. The caller runs the reporter.
 func Attach(n *node.Node, source *situation.Source, log *slog.Logger) {
+	n.SetFindings(source.Findings)
 	n.SetReporter(notify.NewReporter(n.Name(), &host{node: n, source: source}, n.NotifyTiming(), log))
 }
 

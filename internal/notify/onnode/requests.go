@@ -25,7 +25,7 @@ func requests(v *situation.Situation, console string) (list []notify.Finding) {
 		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
 		list = append(list, notify.Finding{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
 			Wording: notify.Wording{Text: asks + action(a) + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
-			Labeled: notify.Wording{Text: clip(strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), a.Object, a.Detail))), Remedy: remedy}})
+			Labeled: notify.Wording{Text: situation.Clip(strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), a.Object, a.Detail))), Remedy: remedy}})
 	}
 	return list
 }
