@@ -53,7 +53,7 @@ func TestOneLogin(t *testing.T) {
 		name string
 		run  func(*testing.T)
 	}{
-		{"selected nodes", o.selectedNodes}, {"wrong code", o.wrongCode}, {"pages", o.pages}, {"packages", o.packages}, {"policy", o.policy},
+		{"selected nodes", o.selectedNodes}, {"wrong code", o.wrongCode}, {"pages", o.pages}, {"packages", o.packages}, {"backups", o.backups}, {"policy", o.policy},
 		{"logins", o.logins}, {"refusing nodes", o.refusingNodes}, {"permissions", o.permissions}, {"hostile node", o.hostileNode}, {"offline and removed", o.offline},
 	} {
 		t.Run(step.name, func(t *testing.T) { o.alice.t = t; step.run(t) })
@@ -109,6 +109,7 @@ func (o oneLogin) selectedNodes(t *testing.T) {
 	o.alice.follow(create("node3 node2", "payments", testCode)).wants(t, http.StatusOK, "Done on 2 of 2 nodes", "ready on node2", "ready on node3")
 	mixed := create("node1 node2", "payments", testCode)
 	o.alice.follow(mixed).wants(t, http.StatusOK, "Done on 1 of 2 nodes", "node1 Done", "node2 Refused")
+	o.alice.follow(mixed).has(t, `href="/on/node2/new-slot"`)
 	if seats := o.one.State().Slots["payments"].Seats; len(seats) != 3 {
 		t.Fatalf("seats: %v", seats)
 	}
@@ -221,6 +222,23 @@ func (o oneLogin) packages(t *testing.T) {
 	uploaded := o.alice.upload("/on/node3/sync/uploads", "package", "a", file.body)
 	o.alice.follow(uploaded).wants(t, http.StatusOK, "has been uploaded", "on node3")
 	finish(o.three, o.alice.post(uploaded.location()+"/import"))
+}
+
+func (o oneLogin) backups(t *testing.T) {
+	code, err := o.one.Backups.NewCode(root, false)
+	if err == nil {
+		err = o.one.Backups.ConfirmCode(t.Context(), root, slices.Clone(code))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.alice.follow(o.alice.post("/backups", onField, "node1", onField, "node2")).wants(t, http.StatusOK, "Done on 2 of 2 nodes")
+	file := o.alice.post("/on/node2/backups/file")
+	if name := file.header.Get("Content-Disposition"); !strings.Contains(name, "node2") {
+		t.Fatalf("%d, %s: %.300s", file.status, name, file.text())
+	}
+	opened := o.alice.sendTo(paths.On("node3", restorePath), []byte(file.body), string(code))
+	o.alice.follow(opened).wants(t, http.StatusOK, "on node3", "payments")
 }
 
 func (o oneLogin) policy(t *testing.T) {

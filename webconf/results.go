@@ -48,10 +48,17 @@ func resultsPage(c *call) error {
 	return c.show(resultsOf(run.Title, v))
 }
 
-// newResultRow puts a result into words. page is where the person can do the same at the node's own address.
+// newResultRow puts a result into words. page is the one that was asked for, or has the form.
 func newResultRow(s *situation.Situation, r forward.Result, page string) resultRow {
 	row := resultRow{Result: r}
-	if address := s.State.Nodes[r.Node].WebURL; address != "" && r.Node != s.Node {
+	if r.Outcome == forward.Older { // it may not have that page
+		page = "/"
+	}
+	switch address := s.State.Nodes[r.Node].WebURL; {
+	case r.Node == s.Node:
+	case r.Reached:
+		row.Link = crumb{"Open the form on " + r.Node, paths.On(r.Node, page)}
+	case address != "":
 		row.Link = crumb{"Open " + r.Node + " at its own address", address + page}
 	}
 	say := func(text string) { row.Lines = append(slices.Clip(row.Lines), text) }

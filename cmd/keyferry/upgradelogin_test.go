@@ -34,7 +34,7 @@ func (u *upgrade) oneLogin() {
 		}
 		return v.do(http.MethodGet, v.post(http.StatusSeeOther, "/new-slot", fields...).Header.Get("Location"), nil)
 	}
-	shows(v.do(http.MethodGet, "/on/"+older.Name+"/hsm", nil), "runs an older version", older.Config.WebConf.URL+"/hsm")
+	shows(v.do(http.MethodGet, "/on/"+older.Name+"/hsm", nil), "runs an older version", older.Config.WebConf.URL)
 	shows(v.post(http.StatusConflict, "/on/"+older.Name+"/slots/"+demoCA+"/deactivate"), "nothing was done")
 	shows(create(u.Nodes[0].Name, older.Name), "Done on 1 of 2 nodes", "Older version")
 	if out := u.must(1, "", "audit", "--node", older.Name, "--who", "alice", "-o", "json"); strings.Contains(out, "alice") {

@@ -32,6 +32,7 @@ const (
 type Result struct {
 	Node     string
 	Outcome  Outcome
+	Reached  bool     // the console of the node has answered
 	Lines    []string // notes, or reasons
 	Warnings []string
 	Next     string // for Done, the page to which the node has led; for Waiting, the ID of the request
@@ -58,7 +59,7 @@ func Lines(texts []string) []string {
 
 // ResultOf judges the answer of a node to a form, or the error of Send. Only a node that says so has done it.
 func ResultOf(node string, a Answer, err error) Result {
-	r := Result{Node: node, Outcome: Unknown, Warnings: Lines(a.Warnings), wrongCode: a.WrongCode}
+	r := Result{Node: node, Outcome: Unknown, Reached: err == nil, Warnings: Lines(a.Warnings), wrongCode: a.WrongCode}
 	switch {
 	case errors.Is(err, ErrOffline):
 		r.Outcome = Offline
