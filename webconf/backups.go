@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httperr"
-	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -26,7 +27,7 @@ func backupRoutes() []route {
 		{get, "/backups/code", cluster.MayManageBackups, recoveryCodePage, none},
 		{post, "/backups/code", cluster.MayManageBackups, newRecoveryCode, small},
 		{post, "/backups/code/confirm", cluster.MayManageBackups, confirmRecoveryCode, small},
-		{get, paths.Drills, cluster.MayDrill, drillPage, none},
+		{get, paths.Drills, cluster.MayView, drillPage, none},
 		{post, paths.Drills, cluster.MayDrill, startDrill, maxBackup},
 		{get, drillCardsPath + ":id", cluster.MayDrill, drillCardsPage, none},
 		{post, drillCardsPath + ":id", cluster.MayDrill, giveDrillCard, small},
@@ -39,12 +40,67 @@ func backupRoutes() []route {
 
 func backupsPage(c *call) error { return showBackups(c, nil) }
 
+type backupsView struct {
+	situation.Backups
+	Choice nodeChoice // of "Back up now"
+	List   listing.List[nodeBackups]
+	Best   nodeBackups // the node whose download has the most keys
+}
+
+// nodeBackups is the row of one node.
+type nodeBackups struct {
+	Node    string
+	Runs    []situation.BackupRow
+	Newest  time.Time
+	Lacks   situation.Lack
+	Reached bool
+	Option  nodeOption
+}
+
+// Headings are those of the list, with the columns for actions if the person may make backups.
+func (v backupsView) Headings(may bool) []listing.Heading {
+	list := slices.Clone(v.List.Headings)
+	if may {
+		list = append(list, listing.Heading{Title: "Download", Class: "acts"})
+	}
+	if may && len(v.Choice.Nodes) > 0 {
+		list = slices.Insert(list, 0, listing.Heading{Title: "Select", Class: "pick"})
+	}
+	return list
+}
+
 func showBackups(c *call, f *form) error {
-	v := situation.NewBackups(c.look())
-	if f == nil {
+	r, err := c.listing(paths.Backups)
+	if err != nil {
+		return err
+	}
+	s := c.look()
+	choice := c.chooseNodes("now", func(node string) nodeOffer { return nodeOffer{Selected: reaches(s, node)} })
+	return c.show(backupsPageOf(s, choice, r, f))
+}
+
+func backupsPageOf(s *situation.Situation, choice nodeChoice, r listing.Request, f *form) page {
+	v, lacks := backupsView{Backups: situation.NewBackups(s), Choice: choice}, s.BackupLacks()
+	var rows []nodeBackups
+	for i, n := range v.Nodes {
+		row := nodeBackups{Node: n.Node, Newest: n.Good, Lacks: lacks[n.Node], Reached: reaches(s, n.Node)}
+		row.Runs = slices.DeleteFunc(slices.Clone(v.Rows), func(r situation.BackupRow) bool { return r.Node != n.Node })
+		if len(choice.Nodes) > 0 {
+			row.Option = choice.Nodes[i]
+		}
+		if fewer := v.Best.Lacks.Keys - row.Lacks.Keys; row.Reached && (v.Best.Node == "" || fewer > 0 || fewer == 0 && n.Node == s.Node) {
+			v.Best = row
+		}
+		rows = append(rows, row)
+	}
+	type column = listing.Column[nodeBackups]
+	v.List = listing.New(r, rows, backupRows,
+		column{Title: "Node", Key: "node", Compare: func(a, b nodeBackups) int { return cmp.Compare(a.Node, b.Node) }},
+		column{Title: "Last backup in each destination", Key: "time", Compare: func(a, b nodeBackups) int { return a.Newest.Compare(b.Newest) }})
+	if f.Of("plan") == nil {
 		f = newForm("plan", map[string]string{"every": strconv.Itoa(v.Every), "at": strconv.Itoa(v.At)})
 	}
-	return c.show(page{Name: "backups", Title: "Backups", Nav: "/backups", Form: f, Data: v})
+	return page{Name: "backups", Title: "Backups", Nav: paths.Backups, Live: true, Form: f, Data: v}
 }
 
 func createBackup(c *call) error {
@@ -79,23 +135,24 @@ func planBackups(c *call) error {
 }
 
 type recoveryCodeView struct {
-	Known *backups.CodeView // that there is
-	Code  string            // a new one, which is shown once
+	Code    string // a new one, which is shown once
+	Replace bool   // the page asks whether to create another
 }
 
-func recoveryCodePage(c *call) error { return showRecoveryCode(c, newForm("code", nil)) }
-
-func showRecoveryCode(c *call, f *form) error {
-	v := recoveryCodeView{Known: backups.Overview(c.m.State(), time.Now()).Code}
-	return c.show(recoveryCodeOf(v, f))
+func recoveryCodePage(c *call) error {
+	return c.show(recoveryCodeOf(recoveryCodeView{Replace: c.QueryParams().Has("replace")}, nil))
 }
+
+func showRecoveryCode(c *call, f *form) error { return c.show(recoveryCodeOf(recoveryCodeView{}, f)) }
 
 func recoveryCodeOf(v recoveryCodeView, f *form) page {
 	title := "Enter the recovery code"
 	if v.Code != "" {
 		title = "Write down the recovery code"
+	} else if v.Replace {
+		title = "Replace the recovery code"
 	}
-	return page{Name: "recoverycode", Title: title, Nav: "/backups", Form: f, Data: v}
+	return page{Name: "recoverycode", Title: title, Nav: "/backups", Guide: "backups#1-create-the-recovery-code", Form: f, Data: v}
 }
 
 // newRecoveryCode shows a new recovery code, once. It is typed back on another page, so that nobody copies it from this one.
@@ -139,7 +196,7 @@ func newClosedView(s *cluster.State) closedView {
 func closedAccountsPage(c *call) error { return showClosed(c, nil) }
 
 func showClosed(c *call, f *form) error {
-	return c.show(page{Name: "closed", Title: "Accounts after the restore", Nav: "/backups", Form: f, Data: newClosedView(c.m.State())})
+	return c.show(page{Name: "closed", Title: "Accounts after the restore", Nav: "/backups", Guide: "after-a-restore", Live: true, Form: f, Data: newClosedView(c.m.State())})
 }
 
 // openAccounts enables those that were chosen. Whoever was removed since the backup stays out.

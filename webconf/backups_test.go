@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/syncpkg"
+	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
@@ -39,9 +41,9 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 	for _, s := range []*cluster.State{&plain, &full, &good} {
 		one := *v
 		one.State = s
-		form := newForm("plan", map[string]string{"every": "24", "at": "0"})
-		list = append(list, page{Name: "backups", Title: "Backups", Nav: "/backups", Form: form, Data: situation.NewBackups(&one)},
-			page{Name: "backups", Title: "Backups", Nav: "/backups", Form: failed("plan", text), Data: situation.NewBackups(&one)},
+		choice := newNodeChoice(&one, "now", func(string) nodeOffer { return nodeOffer{Selected: true} })
+		list = append(list, backupsPageOf(&one, choice, listing.Request{}, nil), backupsPageOf(&one, choice, listing.Request{}, failed("plan", text)),
+			drillPageOf(drillView{List: drillList(listing.Request{}, s)}, nil),
 			page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: newClosedView(s)})
 	}
 	key := restore.Key{Key: coverage.KeyName{Label: text, ID: "01", Type: text, Fingerprint: strings.Repeat("ab", 32)}, Action: keysync.ActionImport}
@@ -57,12 +59,12 @@ func backupPages(v *situation.Situation, text string) (list []page) {
 	}
 	list = append(list, cardPages(v, opened, text)...)
 	list = append(list, checklistPages(v, text)...)
-	return append(list, append(drillPages(v, text), recoveryCodeOf(recoveryCodeView{Code: "0123-4567"}, nil), recoveryCodeOf(recoveryCodeView{}, failed("code", text)))...)
+	return append(list, append(drillPages(v, text), recoveryCodeOf(recoveryCodeView{Code: "0123-4567"}, nil), recoveryCodeOf(recoveryCodeView{Replace: true}, nil), recoveryCodeOf(recoveryCodeView{}, failed("code", text)))...)
 }
 
 // drillPages are the form and the result of a drill.
 func drillPages(v *situation.Situation, text string) []page {
-	stored := drillView{Stored: []backups.Stored{{Target: "nas", File: text, Cluster: text, Node: "node1", Created: v.Now}}}
+	stored := drillView{Choice: backupChoice{Path: paths.Drills, Stored: choices([]string{text})}}
 	d := syncpkg.Drill{Node: "node1", Time: v.Now, Backup: syncpkg.DrilledBackup{Node: "node1", Created: v.Now}}
 	for _, r := range []syncpkg.DrillResult{syncpkg.Broken, syncpkg.Missing, syncpkg.Unknown, syncpkg.Proved} {
 		d.Keys = append(d.Keys, syncpkg.DrilledKey{Slot: text, Label: text, Fingerprint: strings.Repeat("ab", 32), Result: r, Error: text})
@@ -132,7 +134,7 @@ func TestBackupsByPages(t *testing.T) {
 	b = withCode(t, fresh, empty)
 	b.get("/").wants(t, http.StatusOK, "Restore a lost cluster")
 	b.upload("/restore/file", "package", "half.tar", file.body[:len(file.body)/2]).wants(t, http.StatusUnprocessableEntity, "not copied completely")
-	b.follow(b.upload("/restore/file", "package", filepath.Base(nas)+".tar", file.body)).wants(t, http.StatusOK, "The backup is complete")
+	b.follow(b.upload("/restore/file", "package", filepath.Base(nas)+".tar", file.body)).wants(t, http.StatusOK, "The file is intact")
 	b.post("/restore/code", "code", "0000"+code[4:]).wants(t, http.StatusUnprocessableEntity, "does not open this backup")
 	b.follow(b.post("/restore/code", "code", code)).wants(t, http.StatusOK, "This is a new HSM", testAccount)
 	b.post("/restore", "name1", testAccount, "password1", "wrong").wants(t, http.StatusUnprocessableEntity, "is wrong")

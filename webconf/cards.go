@@ -45,7 +45,7 @@ func cardsPageOf(v cardsView, f *form) page {
 	if v.Asked != nil {
 		title = "Register the card of " + v.Who
 	}
-	return page{Name: "cards", Title: title, Nav: cardsPath, Form: f, Data: v}
+	return page{Name: "cards", Title: title, Nav: cardsPath, Live: v.Asked == nil, Form: f, Data: v}
 }
 
 // askCard shows a request to a card.

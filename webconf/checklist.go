@@ -55,8 +55,8 @@ func newChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-mostTasks)}
 		for _, t := range item.Left[:len(item.Left)-card.More] {
 			row := taskRow{Task: t}
-			if row.Path, row.Action = taskLink(t); t.Node != "" {
-				row.Path = v.PageOn(t.Node, row.Path)
+			if row.Path, row.Action = taskLink(t); t.Node != "" && t.Node != v.Node && row.Path != "" {
+				row.Path = paths.On(t.Node, row.Path)
 			}
 			card.Rows = append(card.Rows, row)
 		}
@@ -103,7 +103,7 @@ func showChecklist(c *call, f *form) error {
 }
 
 func checklistPageOf(v checklistView, f *form) page {
-	return page{Name: "checklist", Title: "Finish the restore", Nav: "/backups", Form: f, Data: v}
+	return page{Name: "checklist", Title: "Finish the restore", Nav: "/backups", Guide: "after-a-restore", Live: true, Form: f, Data: v}
 }
 
 // dismissItem takes the form of one item. Each form has the name of its item.

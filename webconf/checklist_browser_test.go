@@ -175,7 +175,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.sees("main", "Finish the restore", "7 of 8 open")
 	v.sees(item("keys"), "web (slot TLS): It is in the uploaded backup", "ca-2026 (slot Root): It is not in the uploaded backup. Open keyferry-ca-prod-node1-")
 	v.inspect("checklist")
-	v.press("main", "Show status")
+	v.press("#menu", "Overview")
 	v.sees("main", "Needs attention now", "The restore is not finished")
 	v.press("main", "Open checklist")
 
@@ -204,7 +204,6 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.until(a, "keys", func(i checklist.Item) bool { return len(i.Left) == 1 })
 	v.press(item("keys"), "Open another backup")
 	v.inspect("restore-keys-uploaded")
-	evaluate[int](c, `document.getElementById("backup-stored").selectedIndex = 1`) // the first that is offered
 	v.fill("backup-code", r.code)
 	v.press("main", "Open backup and preview")
 	v.sees("main", "ca-2026")
@@ -213,7 +212,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 
 	v.finishChecklist(a)
 	v.inspect("checklist-finished")
-	v.press("main", "Show status")
+	v.press("#menu", "Overview")
 	if status := v.text("main"); strings.Contains(status, "restore is not finished") || strings.Contains(status, "Needs attention now") {
 		t.Errorf("after the checklist: %s", status)
 	}
@@ -325,8 +324,8 @@ func (v visit) finishChecklist(a *appliance) {
 	v.fill("owner-reason", "sent to the build team")
 	v.press(item("owner"), "Confirm")
 	v.sees(item("owner"), "Confirmed by alice", "sent to the build team")
-	if strings.Contains(v.text(item("backup")), "Create backup now") { // the nodes may have been quicker
-		v.press(item("backup"), "Create backup now")
+	if strings.Contains(v.text(item("backup")), "Back up now") { // the nodes may have been quicker
+		v.press(item("backup"), "Back up now")
 	}
 	eventually(t, "the checklist is finished", func() bool { return !a.State().Unfinished() })
 	v.open(paths.Checklist)

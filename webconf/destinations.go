@@ -22,5 +22,5 @@ func testDestination(c *call) error {
 }
 
 func trialsPage(trials []backups.Trial) page {
-	return page{Name: "destination", Title: "Test of a destination", Nav: "/backups", Data: trials}
+	return page{Name: "destination", Title: "Test of a destination", Nav: "/backups", Guide: "backup-destinations", Data: trials}
 }

@@ -1,12 +1,16 @@
 package webconf
 
 import (
-	"errors"
+	"cmp"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -19,38 +23,71 @@ import (
 const mostDrilled = 500
 
 type drillView struct {
-	Stored []backups.Stored
+	List   listing.List[cluster.Drill]
+	Choice backupChoice
 	Open   *restore.Opened // waits for smart cards
 }
 
-func drillPage(c *call) error { return showDrill(c, nil) }
+func drillPage(c *call) error {
+	v, err := c.drills()
+	if err != nil {
+		return err
+	}
+	return c.show(drillPageOf(v, nil))
+}
 
-func showDrill(c *call, f *form) error {
-	return c.show(drillPageOf(drillView{Stored: c.storedBackups()}, f))
+func (c *call) drills() (drillView, error) {
+	r, err := c.listing(paths.Drills)
+	if err != nil {
+		return drillView{}, err
+	}
+	v := drillView{List: drillList(r, c.m.State())}
+	if c.may(cluster.MayDrill, cluster.AnySlot) {
+		v.Choice = c.offerBackups(paths.Drills, backups.Newest)
+	}
+	return v, nil
+}
+
+func drillList(r listing.Request, s *cluster.State) listing.List[cluster.Drill] {
+	rows := slices.Clone(s.Backup.Drills)
+	slices.Reverse(rows)
+	type column = listing.Column[cluster.Drill]
+	return listing.New(r, rows, backupRows,
+		column{Title: "Drill", Key: "time", Compare: func(a, b cluster.Drill) int { return a.Time.Compare(b.Time) }},
+		column{Title: "Result", Key: "result", Compare: func(a, b cluster.Drill) int { return cmp.Or(b.Failed-a.Failed, b.Absent-a.Absent) }},
+		column{Title: "Backup", Class: "extra", Key: "backup", Compare: func(a, b cluster.Drill) int { return a.Made.Compare(b.Made) }})
 }
 
 func drillPageOf(v drillView, f *form) page {
-	return page{Name: "drill", Title: "Run a drill", Nav: paths.Drills, Form: f, Data: v}
+	return page{Name: "drill", Title: "Drills", Nav: paths.Drills, Live: v.Open == nil, Form: f, Data: v}
 }
 
 func startDrill(c *call) error {
-	job, waits, err := httpserve.StartDrill(c, c.m, c.actor)
-	if err == nil && waits != nil {
+	job, waits, refused := httpserve.StartDrill(c, c.m, c.actor)
+	if refused == nil && waits != nil {
 		return c.redirect(drillCardsPath + url.PathEscape(waits.ID))
 	}
-	if err == nil {
-		return c.redirect(paths.Job(job.ID))
+	if refused == nil {
+		return c.drillBegun(job.ID)
 	}
 	httpserve.DrainBody(c)
-	f := &form{Name: "backup", status: http.StatusUnprocessableEntity}
-	field := "file"
-	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
-		field = "code"
-	}
-	if err := f.blame(field, err); err != nil {
+	v, err := c.drills()
+	if err != nil {
 		return err
 	}
-	return showDrill(c, f)
+	f := &form{Name: "backup", status: http.StatusUnprocessableEntity}
+	if err := f.blame(v.Choice.blamed(refused), refused); err != nil {
+		return err
+	}
+	return c.show(drillPageOf(v, f))
+}
+
+// drillBegun leads to the result if the job ends soon, and otherwise to its progress.
+func (c *call) drillBegun(id string) error {
+	if j, err := c.job(id, briefJob); err == nil && j.State == acts.JobDone {
+		return c.redirect(paths.Drill(strings.TrimPrefix(j.Object, "drill/")))
+	}
+	return c.redirect(paths.Job(id))
 }
 
 const drillCardsPath = paths.Drills + "/cards/"
@@ -73,7 +110,7 @@ func giveDrillCard(c *call) error {
 	case err != nil:
 		return c.again(f, "answer", err, showDrillCards)
 	case r.Drill != "":
-		return c.redirect(paths.Job(r.Drill))
+		return c.drillBegun(r.Drill)
 	}
 	return c.done(drillCardsPath+url.PathEscape(r.ID), "The card has been read. "+words.Plural(r.Cards.Missing, "card")+" still needed.")
 }
@@ -106,7 +143,7 @@ func newDrilledView(d syncpkg.Drill, jws, id string) drilledView {
 }
 
 func drilledPageOf(v drilledView) page {
-	return page{Name: "drilled", Title: "Result of a drill", Nav: "/backups", Data: v}
+	return page{Name: "drilled", Title: "Result of a drill", Nav: paths.Drills, Data: v}
 }
 
 func drillMark(d cluster.Drill) words.Mark {

@@ -1,16 +1,20 @@
 package webconf
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
@@ -31,26 +35,58 @@ func escrowRoutes() []route {
 
 type escrowView struct {
 	escrow.View
-	Node     string
-	Slots    []string // of this node that can have master escrow keys
+	List     listing.List[escrow.Key]
+	Node     string   // that creates master escrow keys
+	Slots    []string // of that node that can have them
 	Defaults []string // slots with an active master escrow key
 	Approval string   // who has to approve that a key is recovered; empty: nobody has decided
 }
 
-func newEscrowView(s *cluster.State, node string) escrowView {
-	v := escrowView{View: escrow.Look(s), Node: node, Approval: recoveryApproval(s)}
-	for label, slot := range s.Slots {
-		if _, here := slot.Seats[node]; here && slot.Partition.Allows(cluster.UseEscrow) {
-			v.Slots = append(v.Slots, label)
+// nodeWith returns a node that forms reach and its slots that fit: this node if it has any.
+func nodeWith(s *situation.Situation, fits func(cluster.Slot) bool) (node string, slots []string) {
+	labels := slices.Sorted(maps.Keys(s.State.Slots))
+	for _, name := range append([]string{s.Node}, s.Names()...) {
+		for _, label := range labels {
+			if _, seated := s.State.Slots[label].Seats[name]; seated && reaches(s, name) && fits(s.State.Slots[label]) {
+				slots = append(slots, label)
+			}
+		}
+		if len(slots) > 0 {
+			return name, slots
 		}
 	}
-	slices.Sort(v.Slots)
+	return s.Node, nil
+}
+
+func escrowList(r listing.Request, keys []escrow.Key) listing.List[escrow.Key] {
+	type column = listing.Column[escrow.Key]
+	return listing.New(r, keys, backupRows,
+		column{Title: "Key", Key: "key", Compare: func(a, b escrow.Key) int { return cmp.Compare(a.Label, b.Label) }},
+		column{Title: "Copy", Key: "copy", Compare: func(a, b escrow.Key) int { return cmp.Compare(a.Copy.State, b.Copy.State) }},
+		column{Title: "In the HSMs of", Key: "nodes", Compare: func(a, b escrow.Key) int { return len(a.Nodes) - len(b.Nodes) }},
+		column{Title: "Slot", Class: "extra", Key: "slot", Compare: func(a, b escrow.Key) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Added", Class: "extra", Key: "added", Compare: func(a, b escrow.Key) int { return a.Since.Compare(b.Since) }})
+}
+
+func newEscrowView(s *situation.Situation, r listing.Request) escrowView {
+	v := escrowView{View: escrow.Look(s.State), Approval: recoveryApproval(s.State)}
+	v.List = escrowList(r, v.Keys)
+	v.Node, v.Slots = nodeWith(s, func(slot cluster.Slot) bool { return slot.Partition.Allows(cluster.UseEscrow) })
 	for _, m := range v.Masters {
 		if m.Active {
 			v.Defaults = append(v.Defaults, m.Slot)
 		}
 	}
 	return v
+}
+
+// DefaultChoices are the slots that can be the default.
+func (v escrowView) DefaultChoices() []choice {
+	list := choices(v.Defaults)
+	for i := range list {
+		list[i].Chosen = list[i].Value == v.Default
+	}
+	return list
 }
 
 // takeKey takes a key into escrow that is on this node.
@@ -87,14 +123,20 @@ func recoveryApproval(s *cluster.State) string {
 	return people + " with the role " + words.RoleWord(p.Role)
 }
 
-func escrowPage(c *call) error { return showEscrow(c, newForm("master", nil)) }
+func escrowPage(c *call) error {
+	return showEscrow(c, newForm("master", map[string]string{"label": fmt.Sprint("escrow-", c.look().Now.Year())}))
+}
 
 func showEscrow(c *call, f *form) error {
-	return c.show(newEscrowPage(newEscrowView(c.m.State(), c.m.Name()), f))
+	r, err := c.listing(paths.Escrow)
+	if err != nil {
+		return err
+	}
+	return c.show(newEscrowPage(newEscrowView(c.look(), r), f))
 }
 
 func newEscrowPage(v escrowView, f *form) page {
-	return page{Name: "escrow", Title: "Key escrow", Nav: paths.Escrow, Form: f, Data: v}
+	return page{Name: "escrow", Title: "Key escrow", Nav: paths.Escrow, Live: true, Form: f, Data: v}
 }
 
 func createMaster(c *call) error {
@@ -133,8 +175,8 @@ func chooseEscrowSlot(c *call) error {
 
 type escrowedView struct {
 	escrow.Key
-	Slots    []string // of this node
-	Node     string
+	Node     string   // to which it is recovered
+	Slots    []string // of that node
 	Approval string
 	Access   whocan.Answer
 }
@@ -148,18 +190,17 @@ func showEscrowed(c *call, f *form) error {
 	if i < 0 {
 		return &cluster.Error{Code: cluster.NotFound, Message: "this key is not in escrow"}
 	}
-	v := escrowedView{Key: all[i], Node: c.m.Name(), Approval: recoveryApproval(s)}
-	for label, slot := range s.Slots {
-		if _, here := slot.Seats[v.Node]; here {
+	v := escrowedView{Key: all[i], Approval: recoveryApproval(s)}
+	node, own := nodeWith(c.look(), func(slot cluster.Slot) bool { return slot.Label == v.Slot })
+	if len(own) == 0 {
+		node, _ = nodeWith(c.look(), func(cluster.Slot) bool { return true })
+	}
+	v.Node, v.Slots = node, own // where the key was comes first
+	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
+		if _, seated := s.Slots[label].Seats[node]; seated && label != v.Slot {
 			v.Slots = append(v.Slots, label)
 		}
 	}
-	slices.SortFunc(v.Slots, func(a, b string) int { // where the key was comes first
-		if a == v.Slot || b == v.Slot {
-			return map[bool]int{true: -1, false: 1}[a == v.Slot]
-		}
-		return strings.Compare(a, b)
-	})
 	v.Access = c.look().WhoCan().Key(v.Slot, v.Fingerprint)
 	return c.show(newEscrowedPage(v, f))
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -25,6 +26,7 @@ func escrowPages(v *situation.Situation, text string) (list []page) {
 	master := escrow.Master{Fingerprint: "0c", Label: text, Slot: text, Active: true, Keys: 2, Nodes: []string{v.Node}, Created: v.Now}
 	idle := escrow.Master{Fingerprint: "0d", Label: "old", Slot: text}
 	full := escrowView{View: escrow.View{Default: text, Masters: []escrow.Master{master, idle}, Keys: []escrow.Key{key, lost, waits, replaced}}, Node: v.Node, Slots: []string{text}, Defaults: []string{text}, Approval: text}
+	full.List = escrowList(listing.Request{}, full.Keys)
 	for _, f := range []*form{newForm("master", nil), failed("master", text), failed("default", text)} {
 		list = append(list, newEscrowPage(escrowView{Node: v.Node}, f), newEscrowPage(full, f))
 	}
@@ -44,7 +46,7 @@ func TestEscrowPages(t *testing.T) {
 	sofie, carl := a.colleague(t, "sofie", cluster.RoleGrant{Role: cluster.SecurityOfficer}), a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
 	vera := a.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
 
-	sofie.get("/escrow").wants(t, http.StatusOK, "No slot of node1 allows key escrow.", "First set a policy")
+	sofie.get("/escrow").wants(t, http.StatusOK, "To do: Allow key escrow in a slot", "To do: Set a policy")
 	if _, err := a.Cluster.Apply(t.Context(), &cluster.SetPartition{Slot: "vault", Uses: []string{cluster.UseEscrow}, Accounts: cluster.AllAccounts}, root); err != nil {
 		t.Fatal(err)
 	}

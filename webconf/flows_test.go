@@ -169,7 +169,7 @@ func TestExchangeByPages(t *testing.T) {
 	two.get("/slots/CA").wants(t, http.StatusOK, "node2 has no token in this slot", "Create slot here")
 	second.slot(t, "CA", cluster.Manual)
 	eventually(t, "node2 can receive", func() bool { return first.State().Slots["CA"].Seats["node2"].Receiver != "" })
-	one.get("/sync?slot=CA").wants(t, http.StatusOK, "node2 is missing 2 keys", "Choose from 2 keys", "Create package")
+	one.get("/sync?slot=CA").wants(t, http.StatusOK, "node2 is missing 2 keys", "root-ca", "sub-ca", "Create package")
 	chooseKeys(t, first, one)
 	started := one.post("/sync/packages", "slot", "CA", "to", "node2")
 	if !strings.HasPrefix(started.location(), "/jobs/") {
@@ -221,7 +221,7 @@ func TestExchangeByPages(t *testing.T) {
 func chooseKeys(t *testing.T, a *appliance, b *browser) {
 	t.Helper()
 	b.get("/sync?slot=CA&text=SUB").wants(t, http.StatusOK, "1 key of 2", "sub-ca", "Create package")
-	b.get("/sync?slot=CA&text=none").wants(t, http.StatusOK, "No missing key matches “none”", "No keys are selected")
+	b.get("/sync?slot=CA&text=none").wants(t, http.StatusOK, "No missing key matches “none”")
 	to := []string{"slot", "CA", "to", "node2"}
 	b.post("/sync/packages", append(to, "which", "ticked")...).wants(t, http.StatusUnprocessableEntity, "Choose at least one key.")
 	b.post("/sync/packages", append(to, "which", "all", "text", "none")...).wants(t, http.StatusUnprocessableEntity, "No key that matches")

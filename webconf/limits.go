@@ -47,6 +47,9 @@ const (
 	lookTime   = httpserve.ListKeysTimeout
 	createTime = httpserve.CreateKeyTimeout
 
+	// briefJob is how long a form waits for the result of its job, before it shows the progress instead.
+	briefJob = 5 * time.Second
+
 	// pollSeconds is how often a visible page fetches itself again.
 	pollSeconds = 2
 
@@ -66,6 +69,9 @@ const (
 	plannedRows  = 200 // keys to choose from for a package
 	mostPackages = 10  // on the page where they are made; packageRows where all are listed
 	packageRows  = 50
+	mostOffers   = 4 // packages that can be downloaded with one click
+	syncSlotRows = 20
+	backupRows   = 50 // of nodes, drills and keys in escrow
 	mostSeats    = 60 // of other nodes: when there are more, only those that are not active are listed
 	mostJobs     = 50
 	mostJobKeys  = 200 // of one import's report

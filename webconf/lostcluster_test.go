@@ -74,7 +74,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 
 	fresh, empty := newAppliance(t, "node9")
 	b = withCode(t, fresh, empty)
-	b.follow(b.upload("/restore/file", "package", "pki.tar", string(file))).wants(t, http.StatusOK, "The backup is complete")
+	b.follow(b.upload("/restore/file", "package", "pki.tar", string(file))).wants(t, http.StatusOK, "The file is intact")
 	b.follow(b.post("/restore/code", "code", code)).wants(t, http.StatusOK, "This is a new HSM")
 	b.post("/restore", "name1", testAccount, "password1", testPassword).wants(t, http.StatusSeeOther)
 	b.arrives()

@@ -43,7 +43,7 @@ var menu = []section{
 	{"Backups", "package", []tab{
 		{"Backups", paths.Backups, "backups", "backups", cluster.MayView},
 		{"Restore", restorePath, "restorekeys", "restore-keys", cluster.MaySynchronize},
-		{"Drills", paths.Drills, "drill", "backups", cluster.MayDrill},
+		{"Drills", paths.Drills, "drill", "backups#5-run-a-drill", cluster.MayView},
 		{"Escrow", paths.Escrow, "escrow", "escrow", cluster.MayView},
 		{"Smart cards", cardsPath, "cards", "smart-cards", cluster.MayView},
 	}},

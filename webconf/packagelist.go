@@ -1,62 +1,30 @@
 package webconf
 
 import (
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // packagesView is the list of all packages.
 type packagesView struct {
-	Filter coverage.PackageFilter
-	Slots  []string
-	States []coverage.PackageState
-	Rows   []coverage.PackageView
-	pager
-}
-
-// A pager is which part of a long list a page shows.
-type pager struct {
-	Page, Pages, Matches int
-	path                 string
-	query                url.Values
-}
-
-// newPager finds the page with a number, and which of so many lines are on it.
-func newPager(path string, query url.Values, number, lines, perPage int) (p pager, first, end int) {
-	p = pager{Pages: max(1, (lines+perPage-1)/perPage), Matches: lines, path: path, query: query}
-	p.Page = min(max(number, 1), p.Pages)
-	first = (p.Page - 1) * perPage
-	return p, first, min(first+perPage, lines)
-}
-
-// PagePath is the address of another page of the same list.
-func (p pager) PagePath(number int) string {
-	q := maps.Clone(p.query)
-	q.Set("page", strconv.Itoa(number))
-	return p.path + "?" + q.Encode()
-}
-
-func (p pager) Previous() int { return p.Page - 1 }
-func (p pager) Next() int     { return p.Page + 1 }
-
-// FilePath is the same list as a file.
-func (v packagesView) FilePath() string {
-	path := "/sync/packages.csv"
-	if q := v.query.Encode(); q != "" {
-		path += "?" + q
-	}
-	return path
+	Filter   coverage.PackageFilter
+	Slots    []string
+	States   []coverage.PackageState
+	Packages listing.List[coverage.PackageView]
 }
 
 func (c *call) packageFilter() coverage.PackageFilter {
@@ -64,7 +32,7 @@ func (c *call) packageFilter() coverage.PackageFilter {
 }
 
 func packagesPage(c *call) error {
-	number, err := optionalNumber(c.QueryParam("page"))
+	r, err := c.listing("/sync/packages")
 	if err != nil {
 		return err
 	}
@@ -73,23 +41,40 @@ func packagesPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	v := newPackagesView(c.look(), rows, f, int(min(number, 1e6)))
-	return c.show(page{Name: "packages", Title: "Packages", Nav: "/sync", Data: v})
+	return c.show(packagesPageOf(c.look(), f, packageList(r, rows)))
 }
 
-func newPackagesView(s *situation.Situation, rows []coverage.PackageView, f coverage.PackageFilter, number int) packagesView {
-	v := packagesView{Filter: f, States: coverage.PackageStates(), Slots: slices.Sorted(maps.Keys(s.State.Slots))}
-	query := url.Values{}
-	if f.Slot != "" {
-		query.Set("slot", f.Slot)
+func packagesPageOf(s *situation.Situation, f coverage.PackageFilter, list listing.List[coverage.PackageView]) page {
+	v := packagesView{f, slices.Sorted(maps.Keys(s.State.Slots)), coverage.PackageStates(), list}
+	return page{Name: "packages", Title: "Packages", Nav: "/sync", Live: true, Data: v}
+}
+
+func packageList(r listing.Request, rows []coverage.PackageView) listing.List[coverage.PackageView] {
+	type row = coverage.PackageView
+	type column = listing.Column[row]
+	return listing.New(r, rows, packageRows,
+		column{Title: "Package", Key: "created", Compare: func(a, b row) int { return a.Created.Compare(b.Created) }},
+		column{Title: "State", Key: "state", Compare: func(a, b row) int { return cmp.Compare(a.State, b.State) }},
+		column{Title: "Slot", Class: "extra", Key: "slot", Compare: func(a, b row) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "From", Class: "extra", Key: "from", Compare: func(a, b row) int { return cmp.Compare(a.Source, b.Source) }},
+		column{Title: "For", Class: "extra"},
+		column{Title: "Keys", Class: "num extra", Key: "keys", Compare: func(a, b row) int { return a.Keys - b.Keys }},
+		column{Title: "File", Class: "acts"})
+}
+
+// PackageFile is the address of a package's file: here, or on the node that created it while a receiver waits for it. It is empty if
+// there is none, or if the person may not download it.
+func (f frame) PackageFile(p coverage.PackageView) string {
+	path := paths.Package(p.SHA256) + "/file"
+	switch {
+	case f.may == nil || !f.may(cluster.MaySynchronize, p.Slot):
+		return ""
+	case p.Here:
+		return path
+	case !p.Mine && !p.Auto && slices.ContainsFunc(p.On, func(o coverage.PackageOn) bool { return o.State == coverage.PackageWaiting }):
+		return paths.On(p.Source, path)
 	}
-	if f.State != "" {
-		query.Set("state", string(f.State))
-	}
-	var first, end int
-	v.pager, first, end = newPager("/sync/packages", query, number, len(rows), packageRows)
-	v.Rows = rows[first:end]
-	return v
+	return ""
 }
 
 // packagesCSV is the list for spreadsheets.

@@ -16,7 +16,6 @@ type packageView struct {
 	Row        coverage.PackageView
 	KeyID      string // of the signature
 	FileName   string
-	SourceURL  string // of the package's page on the node that made it
 	Inspection *keysync.Inspection
 	Preview    *keysync.Preview
 	Problem    string // why there is no preview
@@ -61,7 +60,9 @@ func showPackage(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "package", Title: "Package " + v.Row.ID[:min(8, len(v.Row.ID))] + " of slot " + v.Row.Slot, Nav: "/sync", Form: f, Data: v})
+	return c.show(page{Name: "package", Title: "Package " + v.Row.ID[:min(8, len(v.Row.ID))] + " of slot " + v.Row.Slot, Nav: "/sync",
+		Live: v.Inspection == nil && v.Preview == nil, // those read the whole file
+		Form: f, Data: v})
 }
 
 func newPackageView(c *call) (packageView, error) {
@@ -78,9 +79,6 @@ func newPackageView(c *call) (packageView, error) {
 	v.Receipts = c.verified(v.Row)
 	if c.m.Sync.Untold(v.Row.ID) {
 		v.Untold = paths.Receipt(v.Row.ID, s.Node)
-	}
-	if n, ok := s.State.Nodes[v.Row.Source]; ok && v.Row.Source != s.Node {
-		v.SourceURL = n.WebURL + paths.Package(v.Row.ID)
 	}
 	if !v.Row.Here {
 		return v, nil

@@ -19,7 +19,6 @@ import (
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/hsms"
-	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/node/slots"
@@ -313,76 +312,6 @@ func custodyPages(v *situation.Situation) []page {
 		}
 	}
 	return list
-}
-
-func packagePages(v *situation.Situation, text string) []page {
-	here := newSyncView(v, []coverage.Staged{
-		{SHA256: fmt.Sprintf("%064x", 1), Size: 1 << 20, Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 1), Slot: text, Source: "node2", Receivers: []string{"node1"}, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}, Kept: v.Now},
-		{SHA256: fmt.Sprintf("%064x", 99), Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 99), Slot: text, Source: "node2", Receivers: []string{"node1"}, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}},
-	}, "")
-	plans := []*coverage.Plan{nil, {Slot: text}, {Slot: text, Receivers: []coverage.Receiver{{Node: "node2", Lacks: 2}, {Node: "node3", Lacks: 1, Problem: text}, {Node: "node4"}},
-		Keys: []coverage.PlannedKey{{Key: coverage.KeyName{Label: text, Type: "RSA 2048", ID: "01"}, For: []string{"node2"}}, {Key: coverage.KeyName{ID: "02", Type: "AES"}, For: []string{"node2", "node3"}, Problem: text}}}}
-	many := coverage.Plan{Slot: text, Receivers: []coverage.Receiver{{Node: "node2", Lacks: 4812}}}
-	for i := range 4812 {
-		many.Keys = append(many.Keys, coverage.PlannedKey{Key: coverage.KeyName{Label: fmt.Sprintf("tls-%04d", i), Type: "EC P-256", ID: fmt.Sprintf("%08x", i), Fingerprint: fmt.Sprintf("%064x", i)}, For: []string{"node2"}})
-	}
-	plans = append(plans, plans[2], &many)
-	var list []page
-	for i, plan := range plans {
-		s := here
-		s.Slot, s.Slots = text, []string{text, "other"}
-		if plan != nil {
-			s.take(*plan, []string{"", "", "no such key", "", ""}[i])
-			s.Later = []*coverage.Plan{nil, nil, plan, nil, &many}[i]
-		}
-		list = append(list, page{Name: "sync", Title: "Sync", Nav: "/sync", Script: uploadScript, Data: s}, page{Name: "sync", Title: "Sync", Nav: "/sync", Script: uploadScript, Form: failed("make", text), Data: s},
-			page{Name: "sync", Title: "Sync", Nav: "/sync", Script: uploadScript, Form: failed("certificates", text), Data: s},
-			page{Name: "sync", Title: "Sync", Nav: "/sync", Script: uploadScript, Form: failed("upload", text), Data: s})
-	}
-	problem := here
-	problem.Slots, problem.Problem = []string{text}, text
-	none := newSyncView(v, nil, "")
-	none.Slots = nil
-	list = append(list, page{Name: "sync", Title: "Sync", Nav: "/sync", Script: uploadScript, Data: problem}, page{Name: "sync", Title: "Sync", Nav: "/sync", Script: uploadScript, Data: none})
-	rows := coverage.Packages(v.State, nil, v.Node, v.Now, coverage.PackageFilter{})
-	for i, f := range []coverage.PackageFilter{{}, {Slot: text, State: coverage.PackageExpired}} {
-		list = append(list, page{Name: "packages", Title: "Packages", Nav: "/sync", Data: newPackagesView(v, rows[:len(rows)*(1-i)], f, 2)})
-	}
-	for i, state := range coverage.PackageStates() { // one in each state, also in those that the others are not in
-		one := here.Packages[0]
-		one.State, one.Detail, one.Auto = state, text, i%2 == 0
-		list[len(list)-2].Data = withRow(list[len(list)-2].Data.(packagesView), one)
-	}
-	for _, row := range here.Packages[:min(3, len(here.Packages))] {
-		p := packageView{Node: v.Node, Row: row, Untold: "/sync/receipts/a/b", KeyID: "kid", FileName: text, SourceURL: "https://node2/", Inspection: &keysync.Inspection{Problem: text}, Problem: text}
-		for _, r := range row.On {
-			r.Unkept = text
-			p.Receipts = append(p.Receipts, verifiedReceipt{PackageOn: r, Verified: true, Proved: 1, Total: 2}, verifiedReceipt{PackageOn: r, Problem: text})
-		}
-		closed := p
-		closed.Inspection, closed.SlotClosed = &keysync.Inspection{Verified: true}, true
-		closed.Preview = &keysync.Preview{Keys: []keysync.PreviewKey{{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionImport, Usage: text}, {Action: keysync.ActionSkip}, {Action: keysync.ActionConflict, Why: text}, {Action: keysync.ActionRefuse, Why: text}},
-			New: 1, There: 1, Conflict: 1, Refused: 1, Problem: text, Clock: text, Apps: []string{text, "b"}}
-		open, again := closed, closed
-		preview, before := *closed.Preview, *closed.Preview
-		preview.Problem, preview.Apps = "", nil
-		before.Problem, before.New, before.Imported = "", 0, v.Now
-		certified, certify := closed, before
-		certify.Certificates, certify.Keys = 1, []keysync.PreviewKey{{Key: coverage.KeyName{Label: text, ID: "01"}, Action: keysync.ActionSkip, Why: "1 certificate added to it"}}
-		open.Preview, again.Preview, certified.Preview = &preview, &before, &certify
-		for _, one := range []packageView{p, closed, open, again, certified, {Node: v.Node, Row: row}} {
-			list = append(list, page{Name: "package", Title: "Package", Nav: "/sync", Form: failed("import", text), Data: one})
-		}
-	}
-	r := receiptOf(text)
-	brought := newReceiptView(r, text)
-	brought.Brought, brought.Unkept = "account/"+text, text
-	return append(list, page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: newReceiptView(r, text)}, page{Name: "receipt", Title: "Receipt", Nav: "/sync", Data: brought})
-}
-
-func withRow(v packagesView, row coverage.PackageView) packagesView {
-	v.Rows = append(slices.Clone(v.Rows), row)
-	return v
 }
 
 func jobPages(v *situation.Situation, text string) []page {

@@ -1,29 +1,60 @@
 package webconf
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/restore"
 )
 
 // listTime is how long a page waits for the destinations.
 const listTime = 3 * time.Second
 
-// storedBackups lists the newest backups that this node can read, for a choice on a page. They are followed by the destinations that
-// cannot be listed, which have no File.
-func (c *call) storedBackups() []backups.Stored { return c.offeredBackups(backups.Newest) }
+// A backupChoice is the part of a form that names a backup: one that this node can read, or else a file.
+type backupChoice struct {
+	Path     string           // of the form
+	Stored   []choice         // the best first
+	Unlisted []backups.Stored // destinations that cannot be listed
+	Upload   bool             // the person has asked for the field that takes a file
+}
 
-// offeredBackups is storedBackups with another choice than the newest.
-func (c *call) offeredBackups(best func(list []backups.Stored, most int) []backups.Stored) []backups.Stored {
+// offerBackups lists the backups that best chooses.
+func (c *call) offerBackups(path string, best func(list []backups.Stored, most int) []backups.Stored) backupChoice {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), listTime)
 	defer cancel()
 	list, _ := c.m.Backups.List(ctx) // the list has the errors
-	offered := best(list, mostStored)
-	return append(offered, slices.DeleteFunc(list, func(s backups.Stored) bool { return s.File != "" })...)
+	b := backupChoice{Path: path, Upload: c.QueryParams().Has("file")}
+	for _, s := range best(list, mostStored) {
+		where := s.Target
+		if s.Cluster != c.m.State().Cluster.Name {
+			where += ", cluster " + s.Cluster
+		}
+		created := s.Created.In(cmp.Or(c.zone(), time.UTC)).Format("2006-01-02 15:04 MST") // an option cannot contain a <time>
+		b.Stored = append(b.Stored, choice{Value: s.Path(), Words: fmt.Sprintf("%s, %s (%s)", s.Node, created, where)})
+	}
+	b.Unlisted = slices.DeleteFunc(list, func(s backups.Stored) bool { return s.File != "" })
+	return b
+}
+
+// FromFile reports whether the form takes a file.
+func (b backupChoice) FromFile() bool { return b.Upload || len(b.Stored) == 0 }
+
+// blamed returns the field that an error of the form is about.
+func (b backupChoice) blamed(err error) string {
+	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
+		return "code"
+	}
+	if b.FromFile() {
+		return "file"
+	}
+	return "stored"
 }
 
 // mostStored is how many backups a page offers.

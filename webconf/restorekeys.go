@@ -1,7 +1,6 @@
 package webconf
 
 import (
-	"errors"
 	"net/http"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -23,7 +22,7 @@ type openedView struct {
 	Destroyed int             // of these, those that were destroyed on every node
 	Begun     bool            // some keys were chosen before
 	Approved  map[string]bool // by the ID of a request
-	Stored    []backups.Stored
+	Choice    backupChoice
 	Uploaded  *cluster.Restored // where this node has the file of that restore
 }
 
@@ -43,16 +42,16 @@ func newOpenedView(r restore.Opened) openedView {
 	return v
 }
 
-func restoreKeysPage(c *call) error { return chooseBackup(c, nil) }
+func restoreKeysPage(c *call) error { return showRestoreKeys(c, c.beforeOpening(), nil) }
 
-// chooseBackup is the page before a backup is open.
-func chooseBackup(c *call, f *form) error {
+// beforeOpening is the page before a backup is open.
+func (c *call) beforeOpening() openedView {
 	best := func(list []backups.Stored, most int) []backups.Stored { return bestForKeys(c.m.State(), list, most) }
-	v := openedView{Stored: c.offeredBackups(best)}
+	v := openedView{Choice: c.offerBackups(restorePath, best)}
 	if c.m.Restores.HasUploaded() {
 		v.Uploaded = c.m.State().Backup.After
 	}
-	return showRestoreKeys(c, v, f)
+	return v
 }
 
 func showRestoreKeys(c *call, v openedView, f *form) error {
@@ -67,17 +66,15 @@ func openBackupKeys(c *call) error {
 	}
 	httpserve.DrainBody(c)
 	f := &form{Name: "backup", status: http.StatusUnprocessableEntity}
-	field := "file"
-	if _, wrong := errors.AsType[restore.WrongCode](err); wrong {
-		field = "code"
-	}
+	v := c.beforeOpening()
+	field := v.Choice.blamed(err)
 	if c.QueryParam("form") == restore.Uploaded && c.m.Restores.HasUploaded() { // that form has no other field
 		f.Name, field = restore.Uploaded, "code"
 	}
 	if err := f.blame(field, err); err != nil {
 		return err
 	}
-	return chooseBackup(c, f)
+	return showRestoreKeys(c, v, f)
 }
 
 func openedBackupPage(c *call) error { return showOpenedBackup(c, newForm("restore", nil)) }

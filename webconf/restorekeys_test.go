@@ -151,7 +151,8 @@ func TestRestoreKeysPage(t *testing.T) {
 	if len(a.State().Backup.Drills) != 1 {
 		t.Fatal("the drill failed")
 	}
-	b.get("/backups").wants(t, http.StatusOK, "Passed", "2 keys verified")
+	b.get("/backups").wants(t, http.StatusOK, "Passed")
+	b.get("/backups/drills").wants(t, http.StatusOK, "Passed", "2 verified, 0 failed, 0 missing")
 	b.get(paths.Drill(a.State().Backup.Drills[0].ID)).wants(t, http.StatusOK, "ca-lost", "Verified", "Download result")
 	b.get(paths.Drill("other")).wants(t, http.StatusNotFound)
 

@@ -192,7 +192,7 @@ func TestPolicyByPages(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	b.get("/new-slot").wants(t, http.StatusOK, "Automatically")
-	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode, "sync", "manual")).wants(t, http.StatusOK, "Keys are synchronized manually, in package files")
+	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode, "sync", "manual")).wants(t, http.StatusOK, "Keys are synchronized by package file")
 	eventually(t, "node2 knows the slot", func() bool { _, ok := nodes[1].State().Slots["CA"]; return ok })
 	b.get("/new-slot?label=CA").wants(t, http.StatusOK, "Key synchronization is already set for this slot on all nodes")
 	nodes[1].slot(t, "CA", cluster.Manual)
@@ -205,7 +205,7 @@ func TestPolicyByPages(t *testing.T) {
 
 	const path = "/slots/CA/sync"
 	page := b.get(path)
-	page.wants(t, http.StatusOK, "Copied manually", "Preview changes")
+	page.wants(t, http.StatusOK, "By package file", "Preview changes")
 	version := versionField.FindStringSubmatch(page.body)[1]
 	with := func(step string, more ...string) []string {
 		return append([]string{"version", version, "step", step, "type", "EC", "type", "RSA"}, more...)

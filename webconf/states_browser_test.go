@@ -13,7 +13,6 @@ import (
 
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // TestStatesInABrowser looks at pages in states that a small cluster does not come into by itself: forms that
@@ -99,7 +98,7 @@ func statesToSee(t *testing.T) (states []drawnState) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	templates := []string{"account", "application", "backups", "cards", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destination", "destroy", "destroyed", "gone", "key", "keys-replace", "login", "newkey", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "signing", "slot", "slotsync", "start", "sync", "thefts", "waiting"}
+	templates := []string{"account", "application", "backups", "cards", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destination", "destroy", "destroyed", "gone", "key", "keys-replace", "login", "newkey", "newpackage", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "signing", "slot", "slotsync", "start", "sync", "thefts", "waiting"}
 	for _, p := range everyPage("degraded") {
 		if !slices.Contains(templates, p.Name) {
 			continue
@@ -135,7 +134,7 @@ func statesToSee(t *testing.T) (states []drawnState) {
 		if d, ok := p.Data.(conflictView); ok {
 			name += d.state()
 		}
-		if d, ok := p.Data.(situation.Backups); ok && d.Code != nil {
+		if d, ok := p.Data.(backupsView); ok && d.Code != nil {
 			name += map[bool]string{true: "-good", false: "-doubtful"}[d.Code.Confirmed]
 		}
 		if d, ok := p.Data.(restoreView); ok {
@@ -144,12 +143,11 @@ func statesToSee(t *testing.T) (states []drawnState) {
 		if d, ok := p.Data.(settingsView); ok {
 			name += d.state()
 		}
-		if d, ok := p.Data.(syncView); ok {
-			if (d.Plan == nil) != (p.Form.Of("upload") != nil) || d.Plan != nil && len(d.Keys) == 0 && p.Failed() {
+		if d, ok := p.Data.(newPackageForm); ok && d.Plan != nil {
+			if p.Failed() && (len(d.Keys) != 2 || p.Form.Name != "make") {
 				continue // a few are enough
-			} else if d.Plan != nil {
-				name += fmt.Sprintf("-%d-of-%d", len(d.Keys), len(d.Plan.Keys))
 			}
+			name += fmt.Sprintf("-%d-of-%d", len(d.Keys), len(d.Plan.Keys))
 		}
 		if p.Failed() {
 			name += "-" + p.Form.Name

@@ -1,205 +1,131 @@
 package webconf
 
 import (
-	"context"
-	"errors"
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
+// syncView is where packages are downloaded and uploaded.
 type syncView struct {
-	Node     string
-	Largest  int      // bytes of a file that can be a package
-	Slots    []string // open slots of this node
-	Slot     string   // the chosen one
-	Text     string   // which keys of the plan are shown: as in coverage
-	Plan     *coverage.Plan
-	Keys     []plannedRow // of the plan, those that match, as far as a page shows them
-	Matches  int
-	Auto     bool           // keys of the slot are synchronized automatically
-	Problem  string         // why there is no plan
-	Stuck    int            // keys of the plan that cannot travel
-	Later    *coverage.Plan // certificates that came to keys after they had travelled; nil where none did
-	Packages []coverage.PackageView
-	Arrived  []coverage.PackageView // brought here and not imported yet
-	More     int                    // packages that are not listed
-	Single   bool
+	Offers   []situation.SlotCopies // the first slots for which a package can be created
+	Settled  bool                   // all participating nodes are known to have all keys
+	Targets  []uploadTarget
+	Arrived  []coverage.PackageView // uploaded here and not imported yet
+	Slots    listing.List[situation.SlotCopies]
+	Packages listing.List[coverage.PackageView]
+	Waiting  int  // keys that wait for a person
+	Largest  int  // bytes of a file that can be a package
+	Single   bool // the cluster has no other node
+	Relayed  bool // the person is logged in on another node, so forms can go only to this one
 }
 
-// A plannedRow is a key that can be chosen, unless there is a reason why it cannot.
-type plannedRow struct {
-	coverage.PlannedKey
-	Stays string
+// An uploadTarget is a node to which a package can be uploaded.
+type uploadTarget struct {
+	Node  string
+	Needs bool // it lacks keys, or a package waits for it
 }
 
-// All tells whether each key that matches is shown, so that the boxes say it all.
-func (v syncView) All() bool { return len(v.Keys) == v.Matches }
-
-// Open tells whether the list of keys is to be seen at once.
-func (v syncView) Open(f *form) bool { return v.Matches <= 5 || v.Text != "" || f.Error("key") != "" }
-
-// Ready tells whether a package can be made now.
-func (v syncView) Ready() bool {
-	if v.Plan == nil || v.Stuck == len(v.Plan.Keys) {
-		return false
+// At is the address of a page or form of a node, for a page that this node draws.
+func (f frame) At(node, path string) string {
+	if node == f.Node {
+		return path
 	}
-	return slices.ContainsFunc(v.Plan.Receivers, func(r coverage.Receiver) bool { return r.Problem == "" && r.Lacks > 0 })
+	return paths.On(node, path)
 }
 
-// syncPage shows the three steps of an exchange: make, carry, import.
 func syncPage(c *call) error {
-	return showSync(c, c.QueryParam("slot"), strings.TrimSpace(c.QueryParam("text")), nil)
+	if slot := c.QueryParam("slot"); slot != "" {
+		return showNewPackage(c, slot, strings.TrimSpace(c.QueryParam("text")), nil)
+	}
+	return showSync(c, nil)
 }
 
-func showSync(c *call, slot, text string, f *form) error {
+func showSync(c *call, f *form) error {
+	r, err := c.listing("/sync")
+	if err != nil {
+		return err
+	}
 	kept, err := c.m.Sync.List()
 	if err != nil {
 		return err
 	}
-	v := newSyncView(c.look(), kept, slot)
-	if v.Slot != "" {
-		if p, problem := c.plan(v.Slot); p != nil {
-			v.take(*p, text)
-			if later, err := c.m.Sync.PlanCertificates(v.Slot, nil); err == nil && len(later.Keys) > 0 {
-				v.Later = &later
-			}
-		} else {
-			v.Problem = problem
-		}
-	}
-	return c.show(page{Name: "sync", Title: "Key synchronization", Nav: "/sync", Script: uploadScript, Form: f, Data: v})
+	return c.show(syncPageOf(newSyncView(c.look(), kept, r, c.via != nil), f))
 }
 
-func newSyncView(s *situation.Situation, kept []coverage.Staged, slot string) syncView {
-	v := syncView{Node: s.Node, Largest: syncpkg.MaxHead + syncpkg.MaxBody, Slot: slot, Single: len(s.State.Nodes) == 1}
-	for _, here := range s.Slots {
-		if here.State == cluster.Active {
-			v.Slots = append(v.Slots, here.Label)
+func syncPageOf(v syncView, f *form) page {
+	return page{Name: "sync", Title: "Key synchronization", Nav: "/sync", Live: true, Script: uploadScript, Form: f, Data: v}
+}
+
+func newSyncView(s *situation.Situation, kept []coverage.Staged, r listing.Request, relayed bool) syncView {
+	v := syncView{Largest: syncpkg.MaxHead + syncpkg.MaxBody, Single: len(s.State.Nodes) == 1, Relayed: relayed, Settled: true}
+	slots, needs := s.Copies(), map[string]bool{}
+	for _, slot := range slots {
+		v.Settled = v.Settled && slot.Missing+slot.Incomplete+slot.Unknown+slot.Accepted == 0
+		v.Waiting += s.WaitingNow(slot.Slot)
+		if slot.Offer.Keys > 0 && len(v.Offers) < mostOffers {
+			v.Offers = append(v.Offers, slot)
+		}
+		for _, name := range slot.Offer.To {
+			needs[name] = true
 		}
 	}
-	if v.Slot == "" && len(v.Slots) == 1 {
-		v.Slot = v.Slots[0]
+	type column = listing.Column[situation.SlotCopies]
+	v.Slots = listing.New(r, slots, syncSlotRows,
+		column{Title: "Slot", Key: "slot", Compare: func(a, b situation.SlotCopies) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "State", Key: "missing", Compare: func(a, b situation.SlotCopies) int { return b.Missing - a.Missing }},
+		column{Title: "Synchronization", Key: "mode", Compare: func(a, b situation.SlotCopies) int { return cmp.Compare(a.Policy.Mode, b.Policy.Mode) }},
+		column{Title: "Keys", Class: "num extra", Key: "keys", Compare: func(a, b situation.SlotCopies) int { return a.Keys - b.Keys }})
+
+	v.Packages = packageList(listing.Request{}, coverage.Packages(s.State, kept, s.Node, s.Now, coverage.PackageFilter{Most: mostPackages}))
+	for i := range v.Packages.Headings { // the order in the address is that of the slots
+		v.Packages.Headings[i].Link = ""
 	}
-	v.Auto = s.State.Slots[v.Slot].Sync.ByItself()
-	v.Packages = coverage.Packages(s.State, kept, s.Node, s.Now, coverage.PackageFilter{Most: mostPackages})
-	all := len(s.State.Packages)
+	for _, p := range v.Packages.Rows {
+		for _, on := range p.On {
+			needs[on.Node] = needs[on.Node] || !p.Auto && on.State == coverage.PackageWaiting
+		}
+	}
 	for _, k := range kept {
-		record, known := s.State.Packages[k.Header.ID]
-		if !known {
-			all++
+		if k.Auto || !s.Now.Before(k.Header.Expires) {
+			continue
 		}
-		if p := coverage.ViewPackage(s.State, record, &k, s.Node, s.Now); p.ForMe && !p.Auto && !p.ImportedOn(s.Node) && s.Now.Before(p.Expires) {
+		if p := coverage.ViewPackage(s.State, s.State.Packages[k.Header.ID], &k, s.Node, s.Now); p.ForMe && !p.Auto && !p.ImportedOn(s.Node) {
 			v.Arrived = append(v.Arrived, p)
 		}
 	}
-	v.More = all - len(v.Packages)
+	v.Targets = uploadTargets(s, needs, relayed)
 	return v
 }
 
-// plan looks what the other nodes lack, or says why it cannot. A key that an application made a moment ago counts.
-func (c *call) plan(slot string) (*coverage.Plan, string) {
-	ctx, cancel := context.WithTimeout(c.Request().Context(), lookTime)
-	defer cancel()
-	err := c.m.Keys.Look(ctx, slot)
-	if err == nil || httperr.Classify(err).Status >= 500 { // without the cluster there still is the plan as it was
-		var p coverage.Plan
-		if p, err = c.m.Sync.Plan(slot, nil); err == nil {
-			return &p, ""
+// uploadTargets returns this node and those that it can reach. Of many, it leaves out those that need nothing.
+func uploadTargets(s *situation.Situation, needs map[string]bool, relayed bool) (list []uploadTarget) {
+	for _, name := range s.Names() {
+		if name == s.Node || !relayed && reaches(s, name) && (needs[name] || len(s.State.Nodes) <= mostColumns) {
+			list = append(list, uploadTarget{name, needs[name]})
 		}
 	}
-	return nil, words.Sentence(c.settle(err).Message)
+	slices.SortStableFunc(list, func(a, b uploadTarget) int { return falseFirst(b.Needs, a.Needs) })
+	return list
 }
 
-// take fills in a plan, and of its keys those that match a text.
-func (v *syncView) take(p coverage.Plan, text string) {
-	v.Plan, v.Text = &p, text
-	for _, k := range p.Keys {
-		if k.Problem != "" {
-			v.Stuck++
-		}
-		if !situation.KeyMatches(k.Key, text) {
-			continue
-		}
-		if v.Matches++; v.Matches <= plannedRows {
-			v.Keys = append(v.Keys, plannedRow{k, p.Stays(k)})
-		}
-	}
+// reaches reports whether a form can act on a node now.
+func reaches(s *situation.Situation, node string) bool {
+	return node == s.Node || s.Seen[node].Answers && s.State.Nodes[node].Protocol >= protocolForward
 }
 
-// LaterKeys are the first of the keys whose certificates came later.
-func (v syncView) LaterKeys() []coverage.PlannedKey {
-	return v.Later.Keys[:min(len(v.Later.Keys), plannedRows)]
-}
-
-// LaterReady tells whether a node that lacks certificates can receive them now.
-func (v syncView) LaterReady() bool {
-	return slices.ContainsFunc(v.Later.Keys, func(k coverage.PlannedKey) bool { return v.Later.Stays(k) == "" })
-}
-
-// makeCertificatePackage begins the job that makes a package with certificates that came later, for all who lack them.
-func makeCertificatePackage(c *call) error {
-	f := c.readForm("certificates")
-	job, err := c.m.Sync.BuildCertificates(c.Request().Context(), c.actor, f.Value("slot"), nil)
-	if err == nil {
-		return c.redirect(paths.Job(job.ID))
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
 	}
-	return c.again(f, "slot", err, func(c *call, f *form) error { return showSync(c, f.Value("slot"), "", f) })
-}
-
-// makePackage begins the job that makes a package.
-func makePackage(c *call) error {
-	f := c.readForm("make")
-	slot, text := f.Value("slot"), f.text("text")
-	if len(f.Values["to"]) == 0 {
-		f.fail("to", "Choose at least one node to receive the package.")
-	}
-	keys := f.Values["key"]
-	switch which := f.Value("which"); {
-	case which == "ticked" && len(keys) == 0:
-		f.fail("key", "Choose at least one key.")
-	case which != "ticked":
-		var err error
-		if keys, err = c.matching(slot, text); err != nil {
-			f.fail("key", "%s", words.Sentence(err.Error()))
-		}
-	}
-	if f.ok() {
-		job, err := c.m.Sync.Build(c.Request().Context(), c.actor, slot, f.Values["to"], keys...)
-		if err == nil {
-			return c.redirect(paths.Job(job.ID))
-		}
-		if err := f.blame("to", err); err != nil {
-			return err
-		}
-	}
-	return showSync(c, slot, text, f)
-}
-
-// matching are the keys that match a text and can travel: none for all of them.
-func (c *call) matching(slot, text string) (keys []string, err error) {
-	if text == "" {
-		return nil, nil
-	}
-	p, problem := c.plan(slot)
-	if p == nil {
-		return nil, errors.New(problem)
-	}
-	for _, k := range p.Keys {
-		if situation.KeyMatches(k.Key, text) && p.Stays(k) == "" {
-			keys = append(keys, k.Key.Fingerprint)
-		}
-	}
-	if len(keys) == 0 {
-		return nil, fmt.Errorf("no key that matches %q can be copied", text)
-	}
-	return keys, nil
+	return 1
 }

@@ -36,7 +36,7 @@ func uploadFile(c *call) error {
 		return c.done(u.path, u.note)
 	}
 	f := &form{Name: "upload", status: http.StatusUnprocessableEntity}
-	return c.again(f, "package", err, func(c *call, f *form) error { return showSync(c, "", "", f) })
+	return c.again(f, "package", err, showSync)
 }
 
 // tellScript answers the script of the form, which sends several files and shows what became of each.

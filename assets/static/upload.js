@@ -4,10 +4,8 @@
 
 for (const form of document.querySelectorAll("form[data-upload]")) {
   const input = form.querySelector("input[type=file]");
-  const button = form.querySelector("button");
   const status = form.querySelector("[role=status]");
   const list = form.querySelector("ul");
-  if (!button) continue; // who may not upload has none
   const most = Number(form.dataset.upload); // bytes
   const zone = input.closest(".field");
   input.multiple = true;
@@ -91,8 +89,11 @@ for (const form of document.querySelectorAll("form[data-upload]")) {
   };
 
   form.addEventListener("submit", async (event) => {
+    const files = [...input.files], button = event.submitter ?? form.querySelector("button");
+    const relayed = button.hasAttribute("formaction"); // another node answers with a page, so the browser sends the form
+    if (relayed && files.length === 1) return say("Uploading " + files[0].name + ".");
     event.preventDefault();
-    const files = [...input.files];
+    if (relayed) return say("Choose one file: several can be uploaded only to the node on which you are logged in.");
     button.disabled = true;
     list.replaceChildren();
     let here = 0, last;

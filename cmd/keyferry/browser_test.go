@@ -224,7 +224,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.screenshot("story-9-audit")
 
 	b.visit(d.Nodes[0].WebConf + "/sync")
-	b.reloadUntil("Imported on all 2")
+	b.reloadUntil("Imported on both nodes")
 	signAfterStory(t, d)
 	b.click("Log out")
 	b.see("Log in")

@@ -218,7 +218,7 @@ func receiptByCommands(t *testing.T, d *testDemo, id, packageFile string) {
 	}
 	verifiedOffline(t, d, packageFile, receipt, half)
 	var list []coverage.PackageView
-	if err := json.Unmarshal([]byte(d.must(t, 0, "", "sync", "list", "--state", "imported", "-o", "json")), &list); err != nil || !slices.ContainsFunc(list, func(v coverage.PackageView) bool { return v.ID == id && v.Detail == "imported on all 2" }) {
+	if err := json.Unmarshal([]byte(d.must(t, 0, "", "sync", "list", "--state", "imported", "-o", "json")), &list); err != nil || !slices.ContainsFunc(list, func(v coverage.PackageView) bool { return v.ID == id && v.Detail == "imported on both nodes" }) {
 		t.Errorf("the list: %+v, %v", list, err)
 	}
 }

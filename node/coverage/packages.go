@@ -205,8 +205,10 @@ func (v PackageView) words(on map[PackageState][]string) string {
 	switch n := len(on[PackageImported]); {
 	case n == len(v.On) && n == 1:
 		return "imported"
+	case n == len(v.On) && n == 2:
+		return "imported on both nodes"
 	case n == len(v.On):
-		return fmt.Sprintf("imported on all %d", n)
+		return fmt.Sprintf("imported on all %d nodes", n)
 	case n > 0:
 		parts = append(parts, fmt.Sprintf("imported on %d of %d", n, len(v.On)))
 	}

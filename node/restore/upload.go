@@ -363,7 +363,7 @@ func provePeople(ctx context.Context, s *cluster.State, restorers []Credentials)
 			return nil, err
 		}
 		if !right || !known {
-			return nil, acts.Refuse("the account name %q or its password is wrong: it takes the password of the time when the backup was created", acts.Clipped(p.Name))
+			return nil, acts.Refuse("the account name %q or its password is wrong: enter the password that was valid at backup time", acts.Clipped(p.Name))
 		}
 		if a.MustChange {
 			return nil, acts.Refuse("the account %q had a temporary password when the backup was created, so it proves nothing", p.Name)

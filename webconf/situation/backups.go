@@ -14,12 +14,12 @@ import (
 type Backups struct {
 	Here string
 	backups.View
-	Rows   []backupRow
+	Rows   []BackupRow
 	Newest time.Time // the last good backup of any node
 }
 
-// A backupRow is one node and destination.
-type backupRow struct {
+// A BackupRow is one node and destination.
+type BackupRow struct {
 	Node string
 	cluster.BackupRun
 	Mark words.Mark
@@ -33,18 +33,13 @@ func NewBackups(v *Situation) Backups {
 			b.Newest = n.Good
 		}
 		if len(n.Runs) == 0 {
-			b.Rows = append(b.Rows, backupRow{Node: n.Node, Mark: b.mark(cluster.BackupRun{}, v.Now)})
+			b.Rows = append(b.Rows, BackupRow{Node: n.Node, Mark: b.mark(cluster.BackupRun{}, v.Now)})
 		}
 		for _, r := range n.Runs {
-			b.Rows = append(b.Rows, backupRow{n.Node, r, b.mark(r, v.Now), n.Next})
+			b.Rows = append(b.Rows, BackupRow{n.Node, r, b.mark(r, v.Now), n.Next})
 		}
 	}
 	return b
-}
-
-// Stores reports whether this node has a destination for backups.
-func (b Backups) Stores() bool {
-	return slices.ContainsFunc(b.Rows, func(r backupRow) bool { return r.Node == b.Here && r.Target != "" })
 }
 
 // ahead reports whether a backup is dated later than clocks differ.
@@ -94,6 +89,22 @@ func (b Backups) Notes() []Problem {
 		return append([]Problem{backupProblem(restoreUnfinished.of("", ""), Warn, "Keys of the lost cluster are not restored yet.", "They are not counted here. Keep all older backups until the checklist is finished.")}, b.stateProblems()...)
 	}
 	return b.stateProblems()
+}
+
+// A KeyCount is how many keys are backed up equally well.
+type KeyCount struct {
+	words.Mark
+	Keys int
+}
+
+// Counts returns the keys by status: those that are backed up, those that are not, and the others if there are any.
+func (b Backups) Counts() (list []KeyCount) {
+	for _, s := range backedup.Statuses {
+		if n := b.Coverage.Count[s]; n > 0 || s == backedup.Good || s == backedup.Missing && b.Coverage.Known {
+			list = append(list, KeyCount{words.BackedUpMark(s), n})
+		}
+	}
+	return list
 }
 
 // mostWanting is how many keys the page lists that lack a good backup.

@@ -62,7 +62,7 @@ func modeWord(mode string) string {
 // TravelWords say how the keys of a slot are synchronized. The words that the cluster has for a policy stand in the audit
 // trail, which all versions compute alike, so pages have their own.
 func TravelWords(p cluster.SyncPolicy) string {
-	words := []string{"Keys are synchronized manually, in package files"}
+	words := []string{"Keys are synchronized by package file"}
 	switch p.Mode {
 	case cluster.Automatic:
 		words[0] = "Keys are synchronized automatically"
@@ -114,7 +114,7 @@ func wayMark(s coverage.WayState) Mark {
 	case coverage.WayDeleted:
 		return Mark{"mute", "none", "Deleted there, still on other nodes"}
 	case coverage.WayByHand:
-		return Mark{"mute", "package", "Copied manually"}
+		return Mark{"mute", "package", "By package file"}
 	case coverage.WayByDevice:
 		return Mark{"warn", "hsm", "Copied by the HSM"}
 	case coverage.WayWaits:
@@ -236,7 +236,7 @@ func wayWord(auto bool) string {
 	if auto {
 		return "automatic"
 	}
-	return "manual"
+	return "by package file"
 }
 
 func jobMark(state string) Mark {
