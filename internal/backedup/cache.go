@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/keytable"
@@ -42,34 +43,47 @@ func sameInputs(a, b *cluster.State) bool {
 		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set)
 }
 
-// A subject is a key as its copies show it, with the names of the copy that was changed last.
+// A subject is a key as its copies show it.
 type subject struct {
-	fingerprint, label, id string
+	fingerprint string
+	mark        keyID
+	label, id   string    // of the copy that was changed last
+	latest      form      // of that copy
+	forms       []form    // of all copies, until finish
+	current     []edition // of the copies that are like the latest
+}
 
-	mark    keyID
-	current []edition // of the copies that are like that one
+// A form is how a key is stored on some nodes.
+type form struct {
+	stored, use string
+	certs       cluster.Certs
+	since       time.Time
 }
 
 func newTable() *keytable.Table[subject] {
-	return keytable.New(subjectOf, func(a, b *subject) int {
+	return &keytable.Table[subject]{Add: (*subject).add, Finish: (*subject).finish, Compare: func(a, b *subject) int {
 		return cmp.Or(strings.Compare(a.label, b.label), strings.Compare(a.fingerprint, b.fingerprint))
-	})
+	}}
 }
 
-func subjectOf(fp string, copies []keytable.Copy) subject {
-	latest := new(cluster.Held)
-	for i := range copies {
-		if h := &copies[i].Held; latest.Fingerprint == "" || h.StoredSince.After(latest.StoredSince) {
-			latest = h
+func (s *subject) add(_ string, h cluster.Held) {
+	f := form{h.Stored, h.Use, h.Certs, h.StoredSince}
+	if len(s.forms) == 0 || f.since.After(s.latest.since) {
+		s.fingerprint, s.label, s.id, s.latest = h.Fingerprint, h.Label, h.ID, f
+	}
+	if len(s.forms) == 0 || s.forms[len(s.forms)-1] != f {
+		s.forms = append(s.forms, f)
+	}
+}
+
+func (s *subject) finish() {
+	for _, f := range s.forms {
+		if f.stored != s.latest.stored && !f.since.Equal(s.latest.since) {
+			continue
+		}
+		if e := editionOf(cluster.Held{Fingerprint: s.fingerprint, Stored: f.stored, Certs: f.certs, Use: f.use}); !slices.Contains(s.current, e) {
+			s.current = append(s.current, e)
 		}
 	}
-	s := subject{fingerprint: fp, label: latest.Label, id: latest.ID, mark: idOf(fp)}
-	for i := range copies {
-		if h := &copies[i].Held; h.Stored == latest.Stored || h.StoredSince.Equal(latest.StoredSince) {
-			if e := editionOf(*h); !slices.Contains(s.current, e) {
-				s.current = append(s.current, e)
-			}
-		}
-	}
-	return s
+	s.mark, s.forms = idOf(s.fingerprint), nil
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/keytable"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -204,7 +203,14 @@ func (j judge) appendKeys(keys []Key, subjects []*subject) []Key {
 }
 
 func (j judge) key(fp string) Key {
-	return j.verdict(new(subjectOf(fp, keytable.AppendCopies(nil, j.s.Keys[j.slot], j.holders, fp))))
+	s := subject{fingerprint: fp}
+	for _, node := range j.holders {
+		if h, has := j.s.Keys[j.slot][node].Keys[fp]; has {
+			s.add(node, h)
+		}
+	}
+	s.finish()
+	return j.verdict(&s)
 }
 
 func (j judge) verdict(s *subject) Key {

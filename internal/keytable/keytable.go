@@ -3,6 +3,7 @@
 package keytable
 
 import (
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -10,62 +11,69 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A Copy is a key on one node.
-type Copy struct {
-	Node string
-	cluster.Held
-}
-
 // A Table has one row for each key of a slot. It is not safe for concurrent use.
 type Table[Row any] struct {
-	derive  func(fingerprint string, copies []Copy) Row
-	compare func(a, b *Row) int
+	Add     func(row *Row, node string, h cluster.Held) // is called for each copy of a key, by node, beginning with a zero row
+	Finish  func(row *Row)                              // is called after the last copy
+	Compare func(a, b *Row) int                         // orders the rows
 
 	held   map[string]cluster.Inventory // that the rows were derived from
 	rows   map[string]*Row              // by fingerprint
 	sorted []*Row
 }
 
-// New returns an empty table. derive gets the copies in the order of their nodes; it must depend on nothing else, and not keep the
-// slice. compare orders the rows.
-func New[Row any](derive func(fingerprint string, copies []Copy) Row, compare func(a, b *Row) int) *Table[Row] {
-	return &Table[Row]{derive: derive, compare: compare, rows: map[string]*Row{}}
-}
-
-// Rows returns the rows for the inventories of a slot, in order. They are valid until the next call.
+// Rows returns the rows for the inventories of a slot, in order. The slice is valid until the next call.
 func (t *Table[Row]) Rows(held map[string]cluster.Inventory) []*Row {
 	changed := changes(t.held, held)
 	if t.held = held; len(changed) == 0 {
 		return t.sorted
 	}
-	nodes, removed := slices.Sorted(maps.Keys(held)), map[*Row]bool{}
-	var copies []Copy
-	for fp := range changed {
-		row := t.rows[fp]
-		if copies = AppendCopies(copies[:0], held, nodes, fp); len(copies) == 0 {
-			removed[row] = true
-			delete(t.rows, fp)
-			continue
+	fresh := make(map[string]*Row, len(changed))
+	for _, node := range slices.Sorted(maps.Keys(held)) {
+		for fp, h := range Among(held[node].Keys, changed) {
+			row := fresh[fp]
+			if row == nil {
+				row = new(Row)
+				fresh[fp] = row
+			}
+			t.Add(row, node, h)
 		}
-		if row == nil {
-			row = new(Row)
-			t.rows[fp], t.sorted = row, append(t.sorted, row)
-		}
-		*row = t.derive(fp, copies)
 	}
-	t.sorted = slices.DeleteFunc(t.sorted, func(row *Row) bool { return removed[row] })
-	slices.SortFunc(t.sorted, t.compare)
+	if t.rows == nil {
+		t.rows = make(map[string]*Row, len(fresh))
+	}
+	outdated := map[*Row]bool{}
+	for fp := range changed {
+		outdated[t.rows[fp]] = true
+		delete(t.rows, fp)
+	}
+	t.sorted = slices.DeleteFunc(t.sorted, func(row *Row) bool { return outdated[row] })
+	for fp, row := range fresh {
+		t.Finish(row)
+		t.rows[fp], t.sorted = row, append(t.sorted, row)
+	}
+	slices.SortFunc(t.sorted, t.Compare)
 	return t.sorted
 }
 
-// AppendCopies appends the copies that some nodes have of a key.
-func AppendCopies(copies []Copy, held map[string]cluster.Inventory, nodes []string, fingerprint string) []Copy {
-	for _, node := range nodes {
-		if h, has := held[node].Keys[fingerprint]; has {
-			copies = append(copies, Copy{node, h})
+// Among returns those keys of one node that are wanted. In a large cluster, going node by node is several times as fast as going key
+// by key, because the keys of one node fit into the processor's cache.
+func Among(keys map[string]cluster.Held, wanted map[string]struct{}) iter.Seq2[string, cluster.Held] {
+	return func(yield func(string, cluster.Held) bool) {
+		if len(wanted) > len(keys)/2 {
+			for fp, h := range keys {
+				if _, ok := wanted[fp]; ok && !yield(fp, h) {
+					return
+				}
+			}
+			return
+		}
+		for fp := range wanted {
+			if h, has := keys[fp]; has && !yield(fp, h) {
+				return
+			}
 		}
 	}
-	return copies
 }
 
 // changes returns the fingerprints of the keys that were added, changed or removed on some node.
@@ -74,6 +82,10 @@ func changes(before, after map[string]cluster.Inventory) map[string]struct{} {
 	for node, inv := range after {
 		old := before[node].Keys
 		if Shared(old, inv.Keys) {
+			continue
+		}
+		if len(old) == 0 { // the copies need not be read for this
+			addAll(changed, inv.Keys)
 			continue
 		}
 		kept := 0
@@ -97,12 +109,16 @@ func changes(before, after map[string]cluster.Inventory) map[string]struct{} {
 	}
 	for node, inv := range before {
 		if _, stays := after[node]; !stays {
-			for fp := range inv.Keys {
-				changed[fp] = struct{}{}
-			}
+			addAll(changed, inv.Keys)
 		}
 	}
 	return changed
+}
+
+func addAll(changed map[string]struct{}, keys map[string]cluster.Held) {
+	for fp := range keys {
+		changed[fp] = struct{}{}
+	}
 }
 
 // Shared reports whether a and b are the same map. If they are part of states, they then have the same contents.

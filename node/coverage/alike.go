@@ -18,27 +18,24 @@ import (
 
 // stocked is what the copies of a key show by themselves.
 type stocked struct {
-	KeyCoverage                       // as add leaves it, with its obstacle and without Holders
-	holders     unique.Handle[string] // their names, with a zero byte between them
-	identified  bool                  // on all of them
+	KeyCoverage                        // as add leaves it, with its obstacle and without Holders
+	holders      unique.Handle[string] // their names, with a zero byte between them
+	unidentified bool                  // on one of them
 }
 
-func stock(_ string, copies []keytable.Copy) stocked {
-	s, blocked := stocked{identified: true}, true
-	s.Holders = make([]string, 0, len(copies))
-	for i := range copies {
-		c := &copies[i]
-		s.add(c.Node, c.Held)
-		s.identified, blocked = s.identified && c.Identified(), blocked && c.Obstacle != ""
+func newStock() *keytable.Table[stocked] {
+	return &keytable.Table[stocked]{
+		Add: func(s *stocked, node string, h cluster.Held) {
+			if len(s.Holders) == 0 || s.obstacle != "" { // as obstacleOf
+				s.obstacle = h.Obstacle
+			}
+			s.unidentified = s.unidentified || !h.Identified()
+			s.add(node, h)
+		},
+		Finish:  func(s *stocked) { s.holders, s.Holders = unique.Make(strings.Join(s.Holders, "\x00")), nil },
+		Compare: func(a, b *stocked) int { return compareNames(&a.Key, &b.Key) },
 	}
-	if blocked {
-		s.obstacle = copies[len(copies)-1].Obstacle
-	}
-	s.holders, s.Holders = unique.Make(strings.Join(s.Holders, "\x00")), nil
-	return s
 }
-
-func compareStocked(a, b *stocked) int { return compareNames(&a.Key, &b.Key) }
 
 func compareNames(a, b *KeyName) int {
 	if order := strings.Compare(a.Label, b.Label); order != 0 {
@@ -65,7 +62,7 @@ func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 		k := &s.list[i]
 		*k = row.KeyCoverage
 		k.Slot, k.Holders = c.slot.Label, p.holders
-		usual := !k.unlike && row.identified && !deleted[k.Key.Fingerprint]
+		usual := !k.unlike && !row.unidentified && !deleted[k.Key.Fingerprint]
 		if s.until.IsZero() && (!usual || p.lacking) {
 			s.prepare(&c)
 		}

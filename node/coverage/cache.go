@@ -74,7 +74,7 @@ func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time)
 	for label, slot := range s.Slots {
 		cached := c.slots[label]
 		if cached == nil {
-			cached = &cachedSlot{stock: keytable.New(stock, compareStocked)}
+			cached = &cachedSlot{stock: newStock()}
 			c.slots[label] = cached
 		}
 		from := inputs{s, slot, s.Keys[label], packages[label], offline}

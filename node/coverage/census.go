@@ -2,10 +2,10 @@ package coverage
 
 import (
 	"maps"
-	"reflect"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keytable"
 )
 
 // A census is which nodes hold which keys of a slot. To make one costs as much as there are keys on all nodes, so the
@@ -51,20 +51,35 @@ func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
 		return
 	}
 	c.called = nil
-	room := make([]string, 0, len(c.nodes))
-	for fp := range changed {
-		if h := c.holding(fp, room); len(h.nodes) > 0 {
-			c.keys[fp] = h
-		} else {
-			delete(c.keys, fp)
+	fresh := make(map[string]*counting, len(changed))
+	for _, node := range c.nodes {
+		for fp, h := range keytable.Among(c.counted[node], changed) {
+			n := fresh[fp]
+			if n == nil {
+				n = &counting{first: likenessOf(h)}
+				fresh[fp] = n
+			}
+			n.add(node, h)
 		}
+	}
+	for fp := range changed {
+		n := fresh[fp]
+		if n == nil {
+			delete(c.keys, fp)
+			continue
+		}
+		if len(n.nodes) == len(c.nodes) { // most keys are on all nodes in the end, and those share one list
+			n.nodes = c.nodes
+		}
+		n.nodes = slices.Clip(n.nodes)
+		c.keys[fp] = n.holding
 	}
 }
 
 // count takes the keys of one node, and tells which have changed.
 func (c *Census) count(node string, now map[string]cluster.Held, changed map[string]struct{}) {
 	was := c.counted[node]
-	if reflect.ValueOf(was).Pointer() == reflect.ValueOf(now).Pointer() {
+	if keytable.Shared(was, now) {
 		return
 	}
 	for fp, h := range now {
@@ -82,34 +97,22 @@ func (c *Census) count(node string, now map[string]cluster.Held, changed map[str
 	}
 }
 
-// holding looks who holds a key. Most keys are on all nodes in the end, and those share one list.
-func (c *Census) holding(fp string, room []string) (h holding) {
-	var first cluster.Held
-	h.nodes = room
-	for _, node := range c.nodes {
-		k, has := c.counted[node][fp]
-		if !has {
-			continue
-		}
-		if len(h.nodes) == 0 {
-			first = k
-		}
-		h.nodes, h.differ = append(h.nodes, node), h.differ || k.Certs != first.Certs || k.Stored != first.Stored
-		if len(h.names) > 0 && k.ID == first.ID && k.Label == first.Label {
-			continue
-		}
-		for _, n := range namesOf(k) {
-			if n.is != "" && !slices.Contains(h.names, n) {
-				h.names = append(h.names, n)
-			}
+// A counting is a holding while the nodes are counted.
+type counting struct {
+	holding
+	first likeness
+}
+
+func (c *counting) add(node string, h cluster.Held) {
+	c.nodes, c.differ = append(c.nodes, node), c.differ || h.Certs != c.first.certs || h.Stored != c.first.stored
+	if len(c.names) > 0 && h.ID == c.first.id && h.Label == c.first.label {
+		return
+	}
+	for _, n := range namesOf(h) {
+		if n.is != "" && !slices.Contains(c.names, n) {
+			c.names = append(c.names, n)
 		}
 	}
-	if len(h.nodes) == len(c.nodes) {
-		h.nodes = c.nodes
-	} else {
-		h.nodes = slices.Clone(h.nodes)
-	}
-	return h
 }
 
 // gaps are the keys that not all of some nodes hold, or not with the same certificates, in order.
