@@ -160,7 +160,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	carl.follow(carl.post(page+"/recover", "slot", "spare")).wants(t, http.StatusOK, "Slot spare takes over the uses and accounts", "Accounts: carl.")
 
 	must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "moved", Serial: left.Serial, Mode: cluster.Manual, Code: []byte(testCode)}))
-	if r := alice.get("/slots"); !strings.Contains(r.body, `now in slot <a href="/slots/moved">`) || strings.Contains(r.text(), "Take back the token of slot CA") {
+	if r := alice.get("/slots"); !strings.Contains(r.body, `now in slot <a href="/slots/moved">`) || strings.Contains(r.text(), "Take back on node1 : slot CA") {
 		t.Errorf("a token that is in another slot: %s", r.text())
 	}
 	eventually(t, "a request names the slots that have got its key since", func() bool {

@@ -24,8 +24,6 @@ type activateView struct {
 	Shared   []closedSlot
 	Others   []closedSeat // closed, and nothing that people enter opens them
 	Requests []askedFor
-	Active   int
-	Total    int
 	Silent   []string
 	// Custodian tells whether the person has a custodian passphrase.
 	Custodian bool
@@ -47,7 +45,7 @@ func (s closedSlot) Field(node string) string { return codeField(s.Label, node) 
 func (s closedSlot) Many() bool { return len(s.Seats) > 1 }
 
 // Names are the nodes that answer, where the code goes to.
-func (s closedSlot) Names() []string {
+func (s closedSlot) Names() situation.SomeNodes {
 	var names []string
 	for _, seat := range s.Seats {
 		if seat.Answers {
@@ -62,6 +60,7 @@ type closedSeat struct {
 	Node    string
 	Mark    words.Mark
 	Reason  string
+	Path    string // of its page
 	Answers bool
 	Need    acts.ShareNeed // of a shared slot, where the node says what it waits for
 }
@@ -93,12 +92,10 @@ func newActivateView(v *situation.Situation, account string) activateView {
 		manual, shared := closedSlot{Label: label}, closedSlot{Label: label}
 		for _, name := range slices.Sorted(maps.Keys(v.State.Slots[label].Seats)) {
 			seat := seatIn(v, label, name)
-			a.Total++
 			if seat.State == cluster.Active {
-				a.Active++
 				continue
 			}
-			c := closedSeat{Label: label, Node: name, Mark: words.SeatMark(seat.State, seat.Mode), Reason: seat.Reason, Answers: v.Seen[name].Answers || name == v.Node}
+			c := closedSeat{Label: label, Node: name, Mark: words.SeatMark(seat.State, seat.Mode), Reason: seat.Reason, Path: v.PageOn(name, paths.SlotToken(label)), Answers: v.Seen[name].Answers || name == v.Node}
 			c.Need = needOf(v, name, label, acts.ForOpening)
 			switch {
 			case seat.State == cluster.Broken || seat.Mode == cluster.Generated:
@@ -138,6 +135,16 @@ func namedSlot(v *situation.Situation, label string) string {
 		}
 	}
 	return ""
+}
+
+// Offline are the nodes on which it was closed when they last answered.
+func (s closedSlot) Offline() (names situation.SomeNodes) {
+	for _, seat := range s.Seats {
+		if !seat.Answers {
+			names = append(names, seat.Node)
+		}
+	}
+	return names
 }
 
 // Codes tells whether there is anything to enter.
@@ -184,7 +191,7 @@ func showActivate(c *call, f *form) error {
 			v.Running = j.ID
 		}
 	}
-	return c.show(page{Name: "activate", Title: "Activation", Nav: "/activate", Form: f, Data: v})
+	return c.show(page{Name: "activate", Title: "Activation", Nav: "/activate", Live: true, Form: f, Data: v})
 }
 
 // activateAll gives the codes and shares that somebody entered to the nodes that need them.
@@ -217,7 +224,7 @@ func activateAll(c *call) error {
 func openingMark(result string) words.Mark {
 	switch result {
 	case acts.Opened:
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Open"}
+		return words.Mark{Tone: "ok", Icon: "ok", Word: "Active"}
 	case acts.Changed:
 		return words.Mark{Tone: "ok", Icon: "ok", Word: "Done"}
 	case acts.Waits:
@@ -225,7 +232,7 @@ func openingMark(result string) words.Mark {
 	case acts.Unreachable:
 		return words.Mark{Tone: "mute", Icon: "unknown", Word: "Offline"}
 	}
-	return words.Mark{Tone: "bad", Icon: "bad", Word: "Not opened"}
+	return words.Mark{Tone: "bad", Icon: "bad", Word: "Not activated"}
 }
 
 // purposeWord is what shares are for, in words for a table.
@@ -238,7 +245,7 @@ func purposeWord(purpose string) string {
 	case acts.ForLeaving:
 		return "Change mode"
 	}
-	return "Open"
+	return "Activate"
 }
 
 // shareWord is how far the custodians of a slot are.

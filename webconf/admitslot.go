@@ -13,18 +13,18 @@ import (
 // Tokens that wait to take part in a slot.
 
 func admitSlot(c *call) error {
-	return slotForm(c, "admit", nil, func(ctx context.Context, label string, f *form) (string, error) {
+	return slotForm{name: "admit", show: showSlot}.run(c, func(ctx context.Context, label string, f *form) (string, error) {
 		name := f.text("node")
 		_, err := c.m.Slots.Admit(ctx, c.actor, label, name)
 		return fmt.Sprintf("%s has been admitted to slot %s. Its keys are now synchronized with this node as set for the slot.", name, label), err
-	}, always(""))
+	})
 }
 
 // guestWords say why a token waits.
 func guestWords(g slots.Guest) string {
 	code := "people enter its code there"
 	if g.Mode == cluster.Generated {
-		code = g.Node + " opens it without people"
+		code = g.Node + " activates it without people"
 	}
 	if g.Custodians {
 		return fmt.Sprintf("%s created it. It joins the slot automatically once the custodians have entered their passphrases. Admit it only to use it without them.", words.ByWord(g.By))

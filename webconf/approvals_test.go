@@ -260,7 +260,7 @@ func TestApprovedIsDone(t *testing.T) {
 	bob.approves(request)
 	r := alice.get(request)
 	r.wants(t, http.StatusOK, "enter exactly the same values again", "Open original page")
-	if !strings.Contains(r.body, `href="/slots/CA"`) || strings.Contains(r.body, testCode) {
+	if !strings.Contains(r.body, `href="/slots/CA/mode"`) || strings.Contains(r.body, testCode) {
 		t.Errorf("the page of a request with a code: %s", r.body)
 	}
 	alice.follow(alice.post("/slots/CA/mode", withCode...)).wants(t, http.StatusOK, "CA")

@@ -327,12 +327,9 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 	list = append(list, seen{"identity-open", nodes[0].site.URL + "/identity", func(c *chromium) {
 		c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("steps").open = document.getElementById("renew").open = true`), chromedp.WaitVisible(chromedp.ID("renew-certificate")))
 	}})
-	list = append(list, seen{"slot-rotation", nodes[0].site.URL + "/slots/IssuingCA-G2", func(c *chromium) {
-		c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("rotation").open = document.getElementById("mode").open = true`), chromedp.WaitVisible(chromedp.ID("rotation-days")))
-	}})
-	return append(list, seen{"code-wrong", nodes[0].site.URL + "/slots/ManagementCA", func(c *chromium) {
-		c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("change-code").open = true`),
-			chromedp.SendKeys(chromedp.ID("code-old"), "not the code"), chromedp.SendKeys(chromedp.ID("code-new"), "another code"), chromedp.SendKeys(chromedp.ID("code-again"), "another one"),
+	list = append(list, at(nodes[0], "slot-rotation", "/slots/IssuingCA-G2/rotate"), at(nodes[0], "slot-token", "/slots/IssuingCA-G2/token"))
+	return append(list, seen{"code-wrong", nodes[0].site.URL + "/slots/ManagementCA/code", func(c *chromium) {
+		c.do(chromedp.SendKeys(chromedp.ID("code-old"), "not the code"), chromedp.SendKeys(chromedp.ID("code-new"), "another code"), chromedp.SendKeys(chromedp.ID("code-again"), "another one"),
 			chromedp.Submit(chromedp.ID("code-old")), chromedp.WaitVisible(chromedp.CSS(".errors")))
 	}}, seen{"invitation", nodes[0].site.URL + "/cluster", func(c *chromium) {
 		c.do(chromedp.SendKeys(chromedp.ID("invite-node"), "node4"), chromedp.Submit(chromedp.ID("invite-node")), chromedp.WaitVisible(chromedp.CSS("code.code")))

@@ -26,15 +26,24 @@ type custodiansView struct {
 	Newest   cluster.Split
 	Some     bool // there are custodians
 	Live     int  // holders of the newest split who can still give their share
-	Mode     string
-	Here     bool // this node has a token in the slot
 	Seats    []custodySeat
 	People   []custodianRow
 	Requests []askedFor
-	Prepare  bool // this node's present code is to be entered
 	Used     bool // some token has its code from the newest split
 	MinCode  int
 	Fixed    bool // only the HSM's own tools can change the code here
+
+	Prepare, Leave custodyChoice
+}
+
+// A custodyChoice is the nodes on which a form of the page can act.
+type custodyChoice struct {
+	On    situation.SomeNodes
+	Nodes nodeChoice
+}
+
+func (ch *custodyChoice) choose(c *call, form string) {
+	ch.Nodes = c.chooseNodes(form, func(node string) nodeOffer { return nodeOffer{Selected: true, Omit: !slices.Contains(ch.On, node)} })
 }
 
 // A custodySeat is how far a node's token is with the shared code.
@@ -66,11 +75,13 @@ func showCustody(c *call, label string, f *form) error {
 	if err != nil {
 		return err
 	}
+	v.Prepare.choose(c, "prepare")
+	v.Leave.choose(c, "leave")
 	if f == nil {
 		f = newForm("custody", map[string]string{"threshold": strconv.Itoa(max(2, v.Newest.Threshold))})
 	}
-	return c.show(page{Name: "custodians", Title: "Custodians of " + label, Nav: "/slots", Form: f, Data: v,
-		Crumbs: []crumb{{"Slot " + label, paths.Slot(label)}}})
+	return c.show(page{Name: "custodians", Title: "Custodians of " + label, Nav: "/slots", Guide: "m-of-n", Live: true, Form: f, Data: v,
+		Crumbs: []crumb{{label, paths.Slot(label)}}})
 }
 
 func newCustodiansView(s *situation.Situation, label string, f *form) (custodiansView, error) {
@@ -82,13 +93,15 @@ func newCustodiansView(s *situation.Situation, label string, f *form) (custodian
 	v.Fixed = slices.ContainsFunc(s.Slots, func(here slots.View) bool { return here.Label == label && here.Fixed })
 	v.Newest, v.Some = slot.Newest()
 	v.Live = s.State.Live(label, v.Newest)
-	for _, name := range slices.Sorted(maps.Keys(slot.Seats)) {
-		seat := seatIn(s, label, name)
-		v.Seats = append(v.Seats, custodySeat{name, seat.Mode, words.SeatMark(seat.State, seat.Mode), seat.Generation, slot.Due(name)})
+	for _, token := range s.Tokens(label) {
+		name, seat := token.Node, slot.Seats[token.Node]
+		v.Seats = append(v.Seats, custodySeat{name, token.AuthMode(), token.Mark(), seat.Generation, slot.Due(name)})
 		v.Used = v.Used || v.Some && (seat.Generation == v.Newest.Generation || seat.Next == v.Newest.Generation)
-		if name == s.Node {
-			v.Here, v.Mode = true, seat.Mode
-			v.Prepare = slot.Due(name) && seat.Mode == cluster.Manual && needOf(s, name, label, acts.ForSwitching).Slot == ""
+		if token.Mode == cluster.Shared {
+			v.Leave.On = append(v.Leave.On, name)
+		}
+		if token.Online && slot.Due(name) && token.Mode == cluster.Manual && needOf(s, name, label, acts.ForSwitching).Slot == "" {
+			v.Prepare.On = append(v.Prepare.On, name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.State.Accounts)) {
@@ -125,9 +138,6 @@ func (v custodiansView) Enough() bool {
 	return n >= 2
 }
 
-// ModeWords is who holds the code, in words.
-func (v custodiansView) ModeWords() string { return custodyWords(v.Newest) }
-
 // custodyWords is how a shared mode reads.
 func custodyWords(p cluster.Split) string {
 	return fmt.Sprintf("%d of %d", p.Threshold, len(p.Shares))
@@ -154,7 +164,7 @@ func setCustody(c *call) error {
 	return custodyForm(c, "custody", nil, func(ctx context.Context, label string, f *form) (string, error) {
 		threshold, err := strconv.Atoi(f.text("threshold"))
 		if err != nil {
-			f.fail("threshold", "Enter how many custodians are needed to open the slot together.")
+			f.fail("threshold", "Enter how many custodians are needed to activate the slot.")
 			return "", nil
 		}
 		n := custody.NewCustody{Slot: label, Threshold: threshold, Holders: f.Values["holder"]}

@@ -72,7 +72,7 @@ func TestCustodianForms(t *testing.T) {
 	b.get("/activate").wants(t, http.StatusOK, "Code of CA")
 	a.slot(t, "tls", cluster.Generated)
 	auditor, other := a.colleague(t, "dora", cluster.RoleGrant{Role: cluster.Auditor}), a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.CryptoUser, Slots: []string{"tls"}})
-	auditor.get("/activate").wants(t, http.StatusOK, "A crypto officer or a crypto user can open them")
+	auditor.get("/activate").wants(t, http.StatusOK, "A crypto officer or a crypto user can activate them")
 	auditor.get(custody).wants(t, http.StatusOK, "Only a security officer can set or change custodians")
 	other.get("/activate").wants(t, http.StatusOK, "You do not have a role for this slot")
 	for path, r := range map[string]reply{"/activate": auditor.get("/activate"), custody: auditor.get(custody)} {
@@ -83,7 +83,7 @@ func TestCustodianForms(t *testing.T) {
 	job := b.post("/activate", codeField("CA", ""), "not the code").location()
 	eventually(t, "the wrong code is refused", func() bool { return strings.Contains(b.get(job).text(), "it was tried once") })
 	job = b.post("/activate", codeField("CA", ""), testCode).location()
-	eventually(t, "the slot is open", func() bool { return strings.Contains(b.get(job).text(), "CA node1 Open") })
+	eventually(t, "the slot is open", func() bool { return strings.Contains(b.get(job).text(), "CA node1 Active") })
 }
 
 // TestCustodianAtTheConsole: on the socket everybody is the console, until a password or a passphrase has

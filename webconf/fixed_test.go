@@ -21,10 +21,6 @@ func TestNotOffered(t *testing.T) {
 	for _, fixed := range []bool{true, false} {
 		v := plainSituation(1, 1, 1)
 		v.Slots[0].Fixed, v.Slots[0].FixedKeys, v.Slots[0].Mode = fixed, fixed, cluster.Manual
-		slot, err := newSlotView(v, "Slot01")
-		if err != nil {
-			t.Fatal(err)
-		}
 		custodians, err := newCustodiansView(v, "Slot01", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -34,7 +30,9 @@ func TestNotOffered(t *testing.T) {
 			offered string
 			why     string
 		}{
-			{page{Name: "slot", Data: slot}, "Change code of Slot01", "none, because only the HSM’s own tools can change the code"},
+			{slotFormPage(v, "Slot01", "code", nil), "Change code of Slot01", "Only the HSM’s own tools can change the code"},
+			{slotFormPage(v, "Slot01", "mode", nil), `value="generated" required`, "only the HSM’s own tools can change the code"},
+			{slotMain(v, "Slot01"), "/slots/Slot01/code", "None, because only the HSM’s own tools can change the code"},
 			{page{Name: "custodians", Data: custodians}, `action="/slots/Slot01/custody"`, "This slot cannot have custodians."},
 			{page{Name: "slotsync", Data: newSlotSyncView(v, keysync.SlotSync{Slot: "Slot01"}, nil, nil)}, `name="seal" value="yes">`, "does not let keys be changed"},
 		} {

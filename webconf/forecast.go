@@ -1,30 +1,31 @@
 package webconf
 
 import (
+	"cmp"
+
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
-type restartView struct {
-	Node  string
-	Nodes []nodeForecast
-}
-
 // A nodeForecast is a forecast as a page shows it.
 type nodeForecast struct {
 	coverage.Forecast
 	Mark words.Mark
-	Here bool
 }
 
-func newRestartView(v *situation.Situation) restartView {
-	r := restartView{Node: v.Node}
+func newRestartView(v *situation.Situation, r listing.Request) listing.List[nodeForecast] {
+	var rows []nodeForecast
 	for _, f := range v.Forecasts() {
-		r.Nodes = append(r.Nodes, nodeForecast{f, forecastMark(f), f.Node == v.Node})
+		rows = append(rows, nodeForecast{f, forecastMark(f)})
 	}
-	return r
+	return listing.New(r, rows, slotRows, []listing.Column[nodeForecast]{
+		{Title: "Node", Key: "node", Compare: func(a, b nodeForecast) int { return cmp.Compare(a.Node, b.Node) }},
+		{Title: "If it restarts now", Key: "forecast", Compare: func(a, b nodeForecast) int { return cmp.Compare(a.Mark.Word, b.Mark.Word) }},
+		{Title: "Slots that stay closed", Class: "extra"}, {Title: "Applications that stop", Class: "extra"},
+	}...)
 }
 
 // forecastMark is a forecast in a word.
@@ -40,40 +41,29 @@ func forecastMark(f coverage.Forecast) words.Mark {
 	return words.Mark{Tone: "ok", Icon: "ok", Word: "Recovers automatically"}
 }
 
-func opensMark(opens bool) words.Mark {
-	if opens {
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Opens automatically"}
-	}
-	return words.Mark{Tone: "warn", Icon: "wait", Word: "Stays closed"}
-}
-
-func stopsMark(stops bool) words.Mark {
-	if stops {
-		return words.Mark{Tone: "bad", Icon: "bad", Word: "Stops"}
-	}
-	return words.Mark{Tone: "ok", Icon: "ok", Word: "Runs again"}
-}
-
 func restartPage(c *call) error {
-	return c.show(page{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: newRestartView(c.look())})
-}
-
-type custodyView struct {
-	Seats []custody.HeldCode
-	Nodes []custodyNode
-}
-
-type custodyNode struct{ Name, URL, Protector string }
-
-func newCustodyView(v *situation.Situation) custodyView {
-	c := custodyView{Seats: custody.CustodyMap(v.State)}
-	for _, name := range v.Names() {
-		n := v.State.Nodes[name]
-		c.Nodes = append(c.Nodes, custodyNode{name, n.WebURL + "/protection", protectorWord(n.Protector)})
+	r, err := c.listing("/restart")
+	if err != nil {
+		return err
 	}
-	return c
+	return c.show(page{Name: "restart", Title: "Restart forecast", Nav: "/restart", Live: true, Data: newRestartView(c.look(), r)})
+}
+
+func newCustodyView(v *situation.Situation, r listing.Request) listing.List[custody.HeldCode] {
+	return listing.New(r, custody.CustodyMap(v.State), slotRows, []listing.Column[custody.HeldCode]{
+		{Title: "Slot", Key: "slot", Compare: func(a, b custody.HeldCode) int { return cmp.Compare(a.Slot, b.Slot) }},
+		{Title: "Node", Key: "node", Compare: func(a, b custody.HeldCode) int { return cmp.Compare(a.Node, b.Node) }},
+		{Title: "Who holds the code"},
+		{Title: "Code set", Class: "extra", Key: "set", Compare: func(a, b custody.HeldCode) int { return a.CodeSince.Compare(b.CodeSince) }},
+		{Title: "Next replacement", Class: "extra"},
+		{Title: "Last activated", Class: "extra", Key: "activated", Compare: func(a, b custody.HeldCode) int { return a.Opened.Compare(b.Opened) }},
+	}...)
 }
 
 func custodyPage(c *call) error {
-	return c.show(page{Name: "custody", Title: "Who holds which code", Nav: "/custody", Data: newCustodyView(c.look())})
+	r, err := c.listing("/custody")
+	if err != nil {
+		return err
+	}
+	return c.show(page{Name: "custody", Title: "Code holders", Nav: "/custody", Live: true, Data: newCustodyView(c.look(), r)})
 }

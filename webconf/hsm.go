@@ -16,7 +16,6 @@ type hsmView struct {
 	All     hsms.Overview // the HSMs of all nodes
 	Hidden  int           // of them, HSMs that need nothing and are not listed
 	Modules []modules.View
-	Sealed  string // by what, in words
 
 	s *situation.Situation
 }
@@ -24,8 +23,7 @@ type hsmView struct {
 func hsmPage(c *call) error {
 	ctx := c.Request().Context()
 	v := newHSMView(c.look(), c.m.HSMs.List(ctx, c.QueryParams().Has("refresh")), c.m.Overview(ctx), c.QueryParams().Has("all"))
-	v.Sealed = c.m.Node().Sealing().Where
-	return c.show(page{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: v})
+	return c.show(page{Name: "hsm", Title: "HSMs", Nav: "/hsm", Live: !c.QueryParams().Has("refresh"), Data: v})
 }
 
 // mostHSMs is how many tokens are listed before HSMs that need nothing are left out.
@@ -52,29 +50,27 @@ func (v hsmView) NextPath(h hsms.HSM) string {
 	if h.Next.Do == hsms.Enable {
 		return v.s.PageOn(h.Node, paths.Module(h.Module))
 	}
+	return v.ModulePath(h)
+}
+
+// ModulePath is where the node of an HSM shows its module.
+func (v hsmView) ModulePath(h hsms.HSM) string {
 	return v.s.PageOn(h.Node, "/hsm#module-"+url.PathEscape(h.Module))
 }
 
-// SlotPath is the page of a slot on the node that has the token.
+// SlotPath is the page of a slot's token.
 func (v hsmView) SlotPath(h hsms.HSM, t hsms.Token) string {
-	return v.s.PageOn(h.Node, paths.Slot(t.Slot))
+	return v.s.PageOn(h.Node, paths.SlotToken(t.Slot))
 }
 
 // TokenPath is where somebody does what a token needs.
 func (v hsmView) TokenPath(h hsms.HSM, t hsms.Token) string {
-	path := paths.Slot(t.Slot)
+	path := paths.SlotToken(t.Slot)
 	switch t.Next.Do {
-	case hsms.Custodians:
+	case hsms.Custodians, hsms.EnterCode:
 		return "/activate"
-	case hsms.EnterCode:
-		if h.Node != v.Node { // which opens those of all nodes
-			return "/activate"
-		}
-		path += "#activate"
-	case hsms.SelfTest:
-		path += "#test"
-	case hsms.MendCode:
-		path += "#mend"
+	case hsms.Admit:
+		return paths.Slot(t.Slot) + "#guests"
 	case hsms.Certify, hsms.Renew:
 		path = paths.Key(t.Slot, t.Task.Key)
 	case hsms.TakeToken:

@@ -1,7 +1,6 @@
 package webconf
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -21,21 +20,21 @@ var levelWords = map[int]string{
 
 func levelWord(level int) string { return levelWords[level] }
 
-// Seats are the tokens of the slot, by node.
-func (v slotView) Seats() []cluster.Seat {
-	return slices.SortedFunc(maps.Values(v.Rotates.Seats), func(a, b cluster.Seat) int { return cmp.Compare(a.Node, b.Node) })
+// LevelNodes are the nodes whose tokens have a level that people can choose.
+func (v slotFacts) LevelNodes() []choice {
+	return choices(slices.DeleteFunc(slices.Sorted(maps.Keys(v.Slot.Seats)), func(node string) bool { return v.Seat(node).Software }))
 }
 
 // Levels are those that people can choose.
-func (v slotView) Levels() []string { return []string{"3", "2", "1", "0"} }
-
-// Hardware reports whether some token of the slot has a level that people can choose.
-func (v slotView) Hardware() bool {
-	return slices.ContainsFunc(v.Seats(), func(s cluster.Seat) bool { return !s.Software })
+func (slotActionView) Levels() (list []choice) {
+	for level := cluster.LevelHighest; level >= 0; level-- {
+		list = append(list, choice{Value: strconv.Itoa(level), Words: levelWord(level)})
+	}
+	return list
 }
 
 func setLevel(c *call) error {
-	return slotForm(c, "level", nil, func(ctx context.Context, label string, f *form) (string, error) {
+	return slotForm{name: "level", field: "level"}.run(c, func(ctx context.Context, label string, f *form) (string, error) {
 		name := f.text("node")
 		level, err := strconv.Atoi(f.text("level"))
 		if err != nil {
@@ -44,5 +43,5 @@ func setLevel(c *call) error {
 		}
 		_, err = c.m.Slots.SetLevel(ctx, c.actor, label, name, level)
 		return fmt.Sprintf("The security level of the token on %s has been changed.", name), err
-	}, always("level"))
+	})
 }

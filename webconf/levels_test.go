@@ -16,7 +16,7 @@ func TestSecurityLevel(t *testing.T) {
 	anna := one.colleague(t, "anna", cluster.RoleGrant{Role: cluster.SecurityOfficer}, cluster.RoleGrant{Role: cluster.CryptoOfficer})
 	one.slot(t, "soft", cluster.Generated)
 	eventually(t, "the cluster knows that the token is software", func() bool { return one.State().Slots["soft"].Seats["node1"].Software })
-	page := anna.get("/slots/soft")
+	page := anna.get("/slots/soft/level")
 	page.wants(t, http.StatusOK, "1: software")
 	if strings.Contains(page.body, "Set security level") {
 		t.Error("another level is offered for software")
@@ -27,9 +27,10 @@ func TestSecurityLevel(t *testing.T) {
 	if _, err := one.Cluster.Apply(t.Context(), &cluster.PutSeat{Slot: "hard", Seat: seat}, root); err != nil {
 		t.Fatal(err)
 	}
-	anna.get("/slots/hard").wants(t, http.StatusOK, "Not set", "Set security level")
+	anna.get("/slots/hard/level").wants(t, http.StatusOK, "Not set", "Set security level")
 	anna.post("/slots/hard/level", "node", "node1", "level", "high").wants(t, http.StatusUnprocessableEntity, "Choose a security level.")
-	anna.follow(anna.post("/slots/hard/level", "node", "node1", "level", "3")).wants(t, http.StatusOK, "The security level of the token on node1 has been changed.", "FIPS 140-2 level 2")
+	anna.follow(anna.post("/slots/hard/level", "node", "node1", "level", "3")).wants(t, http.StatusOK, "The security level of the token on node1 has been changed.")
+	anna.get("/slots/hard/level").wants(t, http.StatusOK, "node1 3: HSM with FIPS 140-2 level 2")
 	if got := one.State().Slots["hard"].Seats["node1"].Level; got != 3 {
 		t.Errorf("level %d", got)
 	}

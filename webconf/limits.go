@@ -72,7 +72,9 @@ const (
 	mostOffers   = 4 // packages that can be downloaded with one click
 	syncSlotRows = 20
 	backupRows   = 50 // of nodes, drills and keys in escrow
-	mostSeats    = 60 // of other nodes: when there are more, only those that are not active are listed
+	slotRows     = 50
+	slotNodeRows = 20 // on the page of a slot
+	slotKeys     = 5  // likewise
 	mostJobs     = 50
 	mostJobKeys  = 200 // of one import's report
 )

@@ -83,8 +83,8 @@ func TestLostClusterSignsAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	b = fresh.loggedIn(t)
-	b.get("/slots").wants(t, http.StatusOK, "No node has a token in it", "Create here : slot CA")
-	b.get("/slots/CA").wants(t, http.StatusOK, "No other node has one either")
+	b.get("/slots").wants(t, http.StatusOK, "on any node since the restore", "Create again : slot CA")
+	b.get("/slots/CA").wants(t, http.StatusOK, "No node has a token in this slot")
 	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode)).wants(t, http.StatusOK, "Slot CA is ready")
 	opened := b.sendBackup(file, code)
 	asked := b.follow(opened)

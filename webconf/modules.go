@@ -26,7 +26,7 @@ var moduleCrumbs = []crumb{{"Modules", "/hsm/modules"}}
 
 func modulesPage(c *call) error {
 	v := modulesView{c.m.Name(), c.m.Modules.Entries(), c.m.Node().Libraries()}
-	return c.show(page{Name: "modules", Title: "PKCS#11 modules of " + v.Node, Nav: "/hsm", Data: v})
+	return c.show(page{Name: "modules", Title: "PKCS#11 modules of " + v.Node, Nav: "/hsm", Live: true, Data: v})
 }
 
 type newModuleView struct {

@@ -34,8 +34,10 @@ func TestNamedCode(t *testing.T) {
 		t.Error("the form does not keep the number, or keeps the password")
 	}
 	take("first").wants(t, http.StatusUnprocessableEntity, "has up to four hexadecimal digits")
-	b.follow(take("1")).wants(t, http.StatusOK, "Slot hard is ready on node1.", "Number of the authentication key") // to have the node store it
-	b.follow(b.post("/slots/hard/deactivate")).wants(t, http.StatusOK, "Number of the authentication key")
+	b.follow(take("1")).wants(t, http.StatusOK, "Slot hard is ready on node1.")
+	b.get("/slots/hard/mode").wants(t, http.StatusOK, "Number of the authentication key") // to have the node store it
+	b.follow(b.post("/slots/hard/deactivate")).wants(t, http.StatusOK, "has been deactivated")
+	b.get("/slots/hard/activate").wants(t, http.StatusOK, "Number of the authentication key")
 	b.get("/activate").wants(t, http.StatusOK, "Number of the authentication key for hard", "Password for hard")
 	b.follow(b.post("/slots/hard/activate", "named-code", "key", "name-code", "0x0001", "code", password)).wants(t, http.StatusOK, "Slot hard is active on node1.")
 	b.follow(b.post("/slots/hard/mode", "mode", slots.Kept, "named-old", "key", "name-old", "1", "old", password)).wants(t, http.StatusOK, "node1 now stores the code of slot hard")

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -18,31 +18,31 @@ import (
 // The form by which a slot is created: with a new token, or with one that is there already.
 
 type slotFormView struct {
-	Node    string
-	Modules []string
-	Serial  string          // of a token that is there already
-	Module  string          // where that is
-	Sealing nodekey.Sealing // what protects a generated code
-	Others  []string        // nodes that have a slot with this label
-	Guards  []string        // of these: people have to come to open it there
-	Shared  bool            // custodians share its code on one of them
-	Apps    []string        // that use the slot here
-	Travels string          // how its keys travel, where the slot is there already
-	GoTo    []string        // nodes to which keys of a token that is taken would go at once
-	Seen    int             // keys that a token which is there shows to everybody; it may have more
-	Return  slots.Return    // what comes back
-	Covered bool            // another way of travelling than by hand takes approval
-	MinCode int
-	Fixed   bool   // only the HSM's own tools can change the token's code
-	Named   string // hsm.Maker.Named
-	Form    string // what codes of this HSM look like, where that is special
+	Nodes   nodeChoice
+	Modules []choice            // empty if there is nothing to choose
+	Serial  string              // of a token that is there already
+	Module  string              // where that is
+	Guards  situation.SomeNodes // on which people have the code of a slot with this label
+	Shared  bool                // custodians share its code on one of them
+	Travels string              // how its keys travel, where the slot is there already
+	Return  slots.Return        // what comes back on this node
+	Covered bool                // automatic synchronization needs approval
+	Lost    []cluster.Vacancy   // tokens whose places are free after a restore
 
-	Lost      cluster.Vacancy // the token whose place it takes after a restore
-	LostWords string
+	// Of a token that is taken over.
+	Apps  []string // that use the slot here
+	GoTo  []string // nodes to which its keys would go at once
+	Seen  int      // keys that it shows to everybody; it may have more
+	Fixed bool     // only the HSM's own tools can change its code
+	Named string   // hsm.Maker.Named
+	Form  string   // what codes of this HSM look like, where that is special
 }
 
 func newSlotPage(c *call) error {
 	f := newForm("slot", map[string]string{"label": c.QueryParam("label"), "module": c.QueryParam("module"), "serial": c.QueryParam("serial"), "mode": c.QueryParam("mode")})
+	if run, ok := c.resumed(); ok { // what the form asks depends on the label
+		f.Values.Set("label", run.Values.Get("label"))
+	}
 	if c.m.Slots.KeepsCode(f.text("label"), f.text("serial")) { // nobody can enter it
 		f.Values.Del("serial")
 	}
@@ -50,34 +50,55 @@ func newSlotPage(c *call) error {
 }
 
 func showNewSlot(c *call, f *form) error {
+	ctx, s, title := c.Request().Context(), c.look(), "Create slot"
 	n := slots.NewSlot{Label: f.text("label"), Module: f.text("module"), Serial: f.text("serial")}
-	v := newSlotFormView(c.look(), f, c.m.Node().Modules(), c.m.Slots.Return(c.Request().Context(), n))
-	v.Sealing = c.m.Node().Sealing()
-	title := "Create slot on " + v.Node
+	var nodes nodeChoice
+	if n.Serial == "" && c.QueryParam("serial") == "" && !c.actsHere() { // a token that exists is on one node
+		nodes = c.chooseNodes("slot", func(node string) nodeOffer { return offerNewSlot(s, n.Label, node) })
+	} else if len(s.State.Nodes) > 1 {
+		title += " on " + s.Node
+	}
+	v := newSlotFormView(s, f, nodes, c.m.Node().Modules(), c.m.Slots.Return(ctx, n))
 	if v.Serial != "" {
 		title = "Take over token"
-		v.Seen = c.m.Slots.Shown(c.Request().Context(), v.Module, v.Serial)
-		v.Form = c.m.Slots.CodeForm(c.Request().Context(), v.Module)
+		v.Seen, v.Fixed = c.m.Slots.Shown(ctx, v.Module, v.Serial), c.m.Slots.FixedCodes(ctx, v.Module)
+		v.Form = c.m.Slots.CodeForm(ctx, v.Module)
 		if v.Named = c.m.Slots.Named(v.Module); v.Named != "" { // its fields say it
 			v.Form = ""
 		}
-		v.Fixed = c.m.Slots.FixedCodes(c.Request().Context(), v.Module)
 	}
 	return c.show(page{Name: "newslot", Title: title, Nav: "/slots", Form: f, Data: v})
 }
 
+func offerNewSlot(s *situation.Situation, label, node string) nodeOffer {
+	if _, has := s.State.Slots[label].Seats[node]; has {
+		return nodeOffer{Note: "has this slot"}
+	}
+	return nodeOffer{Selected: node == s.Node || s.Seen[node].Answers}
+}
+
 // newSlotFormView proposes the mode that the other nodes have, where the slot is there already. The code and the keys of a
 // token that is taken stay as they are, unless somebody chooses otherwise. A token that comes back gets the mode that it had.
-func newSlotFormView(s *situation.Situation, f *form, modules []string, back slots.Return) slotFormView {
+func newSlotFormView(s *situation.Situation, f *form, nodes nodeChoice, modules []string, back slots.Return) slotFormView {
 	label, taken := f.text("label"), f.text("serial") != ""
 	slot, there := s.State.Slots[label]
-	v := slotFormView{Node: s.Node, Modules: modules, Serial: f.text("serial"), Module: cmp.Or(f.text("module"), back.Module), Apps: slots.AppsOf(s.State, label, s.Node), Return: back, MinCode: node.MinCode}
-	for _, o := range othersIn(s, slot) {
-		v.Others, v.Shared = append(v.Others, o.Node), v.Shared || o.Mode == cluster.Shared
-		if o.Mode != cluster.Generated {
-			v.Guards = append(v.Guards, o.Node)
+	tokens := s.Tokens(label)
+	v := slotFormView{Nodes: nodes, Serial: f.text("serial"), Module: cmp.Or(f.text("module"), back.Module), Apps: slots.AppsOf(s.State, label, s.Node), Return: back,
+		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(), Shared: len(tokens.In(cluster.Shared)) > 0, Covered: s.State.GuardsTravel()}
+	proposer := s.Node
+	for _, name := range s.Names() {
+		lost, vacant := slot.Vacancy(name)
+		if !vacant || len(nodes.Nodes) == 0 && name != s.Node {
+			continue
+		}
+		if v.Lost = append(v.Lost, lost); lost.Guarded() { // the proposal must not weaken any of them
+			proposer = name
+		}
+		if name == s.Node {
+			v.Module = cmp.Or(v.Module, lost.Module)
 		}
 	}
+	v.Modules = moduleChoices(s, modules, len(nodes.Nodes) > 0, v.Module)
 	usual := slots.UsualSync(s.State, label)
 	if taken || back.KeepsCode {
 		usual = cluster.ByHand
@@ -88,21 +109,79 @@ func newSlotFormView(s *situation.Situation, f *form, modules []string, back slo
 	} else if back.Sync != nil {
 		v.Travels = words.TravelWords(*back.Sync)
 	}
-	v.Covered = s.State.GuardsTravel()
 	if f.Value("sync") == "" {
 		f.Values.Set("sync", usual)
 	}
 	if f.Value("mode") == "" {
-		f.Values.Set("mode", cmp.Or(back.Mode, slots.ProposedMode(slot, s.Node, taken)))
+		f.Values.Set("mode", cmp.Or(back.Mode, slots.ProposedMode(slot, proposer, taken)))
 		if f.Value("mode") == cluster.Shared {
 			f.Values.Set("mode", cluster.Manual)
 		}
 	}
-	if lost, vacant := slot.Vacancy(s.Node); vacant {
-		v.Lost, v.LostWords, v.Module = lost, lostWords(lost), cmp.Or(v.Module, lost.Module)
-	}
 	return v
 }
+
+// moduleChoices offers the modules of this node. A form for several nodes also offers those that other nodes use, and by default
+// leaves the choice to each node, because their modules may differ.
+func moduleChoices(s *situation.Situation, here []string, several bool, chosen string) []choice {
+	names := slices.Clone(here)
+	for _, slot := range s.State.Slots {
+		for _, seat := range slot.Seats {
+			if several && !slices.Contains(names, seat.Module) {
+				names = append(names, seat.Module)
+			}
+		}
+	}
+	if len(names) < 2 {
+		return nil
+	}
+	slices.Sort(names[len(here):])
+	list := choices(names)
+	if several {
+		return slices.Insert(list, 0, choice{Words: "Default of each node"})
+	}
+	for i := range list {
+		list[i].Chosen = list[i].Value == chosen
+	}
+	return list
+}
+
+// ModeChoices are the modes of a new token, or of one that is taken over.
+func (v slotFormView) ModeChoices(f *form) []modeChoice {
+	list := []modeChoice{{Mode: cluster.Generated}, {Mode: cluster.Manual}}
+	if v.Serial != "" {
+		generated := modeChoice{Mode: cluster.Generated, Note: "the code is replaced", Off: v.Fixed}
+		if v.Fixed {
+			generated.Note = "only the HSM’s own tools can change the code"
+		}
+		list = []modeChoice{{Mode: cluster.Manual, Note: "the code stays"}, {Mode: slots.Kept, Note: "the code stays"}, generated}
+	}
+	for i := range list {
+		list[i].Checked = f.Value("mode") == list[i].Mode && !list[i].Off
+	}
+	return list
+}
+
+// LostNotes say how the lost tokens were guarded, and what follows from that.
+func (v slotFormView) LostNotes() (notes []string) {
+	advice := "Another mode needs a security officer."
+	for _, lost := range v.Lost {
+		notes = append(notes, lostWords(lost))
+		if lost.Level > cluster.LevelSoftware {
+			advice = "Another mode or module needs a security officer."
+		}
+	}
+	if slices.ContainsFunc(v.Lost, func(lost cluster.Vacancy) bool { return lost.Mode == cluster.Shared }) {
+		notes = append(notes, "Choose manual mode and a temporary code, which its custodians then replace.")
+	}
+	if len(notes) == 0 {
+		return nil
+	}
+	return append(notes, advice)
+}
+
+// WasGuarded reports whether people had the code of a lost token.
+func (v slotFormView) WasGuarded() bool { return slices.ContainsFunc(v.Lost, cluster.Vacancy.Guarded) }
 
 func newSlot(c *call) error {
 	f := c.readForm("slot", "code", "again", "present")
@@ -142,7 +221,7 @@ func newSlotNote(c *call, n slots.NewSlot) string {
 	if n.Serial != "" && c.m.Keys.Look(c.Request().Context(), n.Label) == nil {
 		s := c.m.State()
 		if keys := len(s.Keys[n.Label][c.m.Name()].Keys); keys > 0 && s.Slots[n.Label].Sync.Mode != cluster.Automatic {
-			note += fmt.Sprintf(" It holds %s. Other nodes get these keys only if somebody releases or copies them: see “Synchronization” below.", words.Plural(keys, "key"))
+			note += fmt.Sprintf(" It holds %s. Other nodes get these keys only if somebody releases or copies them.", words.Plural(keys, "key"))
 		}
 	}
 	if v, err := c.m.Slots.One(n.Label); err == nil && v.Waits && v.Custodians {

@@ -72,7 +72,7 @@ func TestBackupOffers(t *testing.T) {
 
 	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, "In no backup", "no recovery code yet")
 	alice.get(paths.Destroy("ca", first.Fingerprint)).wants(t, http.StatusOK, "This cannot be undone", "cannot be restored from a stored backup or from escrow")
-	uma.get("/slots/ca").wants(t, http.StatusOK, "There is no current backup of the key root.", "created or entered the recovery code")
+	uma.get("/slots/ca/deactivate").wants(t, http.StatusOK, "There is no current backup of the key root.", "created or entered the recovery code")
 	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "is still active", "recovery code")
 	uma.follow(uma.post("/slots/ca/deactivate")).wants(t, http.StatusOK, "has been deactivated", "There is no current backup of the key root.")
 
@@ -81,7 +81,7 @@ func TestBackupOffers(t *testing.T) {
 	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, "Its slot is closed", "Activate the slot")
 	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "already closed")
 	activate()
-	uma.get("/slots/ca").wants(t, http.StatusOK, "Back up first, then deactivate", "Deactivate without a backup")
+	uma.get("/slots/ca/deactivate").wants(t, http.StatusOK, "Back up first, then deactivate", "Deactivate without a backup")
 	if err := os.Rename(nas, nas+".away"); err != nil {
 		t.Fatal(err)
 	}

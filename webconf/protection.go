@@ -12,28 +12,32 @@ import (
 type protectionView struct {
 	Node    string
 	Sealing nodekey.Sealing
-	TPM     string   // the configuration names it
-	File    string   // with the passphrase; the configuration names it
-	Slots   []string // generated slots, which the key is for
-	Others  []protectedNode
+	TPM     string // the configuration names it
+	File    string // with the passphrase; the configuration names it
+	Nodes   []protectedNode
 	Min     int // characters of a passphrase
 }
 
-// A protectedNode is what another node says protects its key.
-type protectedNode struct{ Name, URL, Word string }
+// A protectedNode is what a node says protects its key.
+type protectedNode struct {
+	Name, Path, Word string
+	Slots            []string // whose codes it stores
+}
 
 func newProtectionView(v *situation.Situation, sealing nodekey.Sealing, cfg nodekey.SealConfig) protectionView {
 	p := protectionView{Node: v.Node, Sealing: sealing, TPM: cfg.TPM, File: cfg.PassphraseFile, Min: nodekey.MinPassphrase}
-	for _, s := range v.Slots {
-		if s.Mode == cluster.Generated {
-			p.Slots = append(p.Slots, s.Label)
+	stored := map[string][]string{}
+	for _, label := range v.SlotLabels() {
+		for _, name := range v.Tokens(label).Where(situation.Token.Stored).Nodes() {
+			stored[name] = append(stored[name], label)
 		}
 	}
 	for _, name := range v.Names() {
-		if name != v.Node {
-			n := v.State.Nodes[name]
-			p.Others = append(p.Others, protectedNode{name, n.WebURL + "/protection", protectorWord(n.Protector)})
+		protector := v.State.Nodes[name].Protector
+		if name == v.Node {
+			protector = sealing.Protector
 		}
+		p.Nodes = append(p.Nodes, protectedNode{name, v.PageOn(name, "/protection"), protectorWord(protector), stored[name]})
 	}
 	return p
 }
@@ -57,7 +61,7 @@ func protectionPage(c *call) error { return showProtection(c, nil) }
 
 func showProtection(c *call, f *form) error {
 	n := c.m.Node()
-	return c.show(page{Name: "protection", Title: "Protection of stored codes", Nav: "/hsm", Form: f,
+	return c.show(page{Name: "protection", Title: "Protection of stored codes", Nav: "/hsm", Guide: "slots-and-codes", Live: true, Form: f,
 		Data: newProtectionView(c.look(), n.Sealing(), n.SealConfig())})
 }
 

@@ -38,7 +38,7 @@ func TestLostMajority(t *testing.T) {
 		t.Fatal(err)
 	}
 	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.Auditor})
-	b.get("/hsm?refresh").wants(t, http.StatusOK, "module softhsm on node1", "module softhsm on node2", "Connected, open")
+	b.get("/hsm?refresh").wants(t, http.StatusOK, "module softhsm on node1", "module softhsm on node2", "Connected, active")
 	gone.Node().Close()
 	eventually(t, "the majority is lost", func() bool {
 		r, err := a.Recovery.Remains(root)

@@ -24,8 +24,9 @@ var forwardable = []string{
 	"GET /hsm/modules/:module", "POST /hsm/modules/:module", "POST /hsm/modules/:module/remove",
 	"GET /protection", "POST /protection",
 
-	"GET /new-slot", "GET /slots/:label", "GET /slots/:label/forget", "POST /slots/:label/forget", "POST /slots/:label/admit",
+	"GET /new-slot", "GET /slots/:label/token", "GET /slots/:label/forget", "POST /slots/:label/forget", "POST /slots/:label/admit",
 	"POST /slots/:label/level", "POST /slots/:label/uses", "POST /slots/:label/rotation",
+	"GET /slots/:label/mode", "GET /slots/:label/activate", "GET /slots/:label/test", "GET /slots/:label/remove",
 
 	"GET /slots/:label/new-key", "POST /slots/:label/new-key", "GET /slots/:label/import-key", "POST /slots/:label/import-key",
 	"GET /coverage/:label/:fingerprint/certificate", "POST /coverage/:label/:fingerprint/certificate",
@@ -59,16 +60,18 @@ type selectableForm struct {
 
 // selectable are the routes whose forms can have the template "onnodes".
 var selectable = map[string]selectableForm{
-	"POST /new-slot":                {"Create slot", []string{"label", "module", "mode", "sync", "replace_code", "open_alone", "send_keys"}},
-	"POST /slots/:label/activate":   {"Activate slot", []string{namePrefix + "code"}},
-	"POST /slots/:label/deactivate": {"Deactivate slot", []string{"backup"}},
-	"POST /slots/:label/code":       {"Change the code of slot", nil},
-	"POST /slots/:label/mode":       {"Change the mode of slot", []string{"mode", namePrefix + "old"}},
-	"POST /slots/:label/rotate":     {"Replace the code of slot", nil},
-	"POST /slots/:label/try":        {"Check the code of slot", nil},
-	"POST /slots/:label/test":       {"Test slot", nil},
-	"POST /slots/:label/remove":     {"Remove slot", nil},
-	"POST /backups":                 {"Back up now", nil},
+	"POST /new-slot":                   {"Create slot", []string{"label", "module", "mode", "sync", "replace_code", "open_alone", "send_keys"}},
+	"POST /slots/:label/activate":      {"Activate slot", []string{namePrefix + "code"}},
+	"POST /slots/:label/deactivate":    {"Deactivate slot", []string{"backup"}},
+	"POST /slots/:label/code":          {"Change the code of slot", nil},
+	"POST /slots/:label/mode":          {"Change the mode of slot", []string{"mode", namePrefix + "old"}},
+	"POST /slots/:label/rotate":        {"Replace the code of slot", nil},
+	"POST /slots/:label/try":           {"Check the code of slot", nil},
+	"POST /slots/:label/test":          {"Test slot", nil},
+	"POST /slots/:label/prepare":       {"Enter the current code of slot", nil},
+	"POST /slots/:label/custody/leave": {"Leave shared mode of slot", []string{"mode"}},
+	"POST /slots/:label/remove":        {"Remove slot", nil},
+	"POST /backups":                    {"Back up now", nil},
 }
 
 func (r route) key() string { return r.method + " " + r.path }

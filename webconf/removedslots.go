@@ -2,11 +2,11 @@ package webconf
 
 import (
 	"fmt"
-	"net/url"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
@@ -16,19 +16,21 @@ import (
 type removedSlot struct {
 	slots.Removed
 	Guards []string // of the slot, if that was removed
-	Again  string   // where this node takes its token back; empty: it has none
+	Again  []crumb  // for each node that can take its token back, the form
 }
 
-func removedSlots(list []slots.Removed, s *cluster.State, node string) (rows []removedSlot) {
+func removedSlots(s *situation.Situation, list []slots.Removed) (rows []removedSlot) {
 	for _, r := range list {
 		row := removedSlot{Removed: r}
 		if !r.Current {
 			row.Guards = append(partitionWords(r.Partition), words.TravelWords(r.Sync))
 		}
-		_, seated := s.Slots[r.Slot].Seats[node]
 		for _, t := range r.Tokens {
-			if t.Node == node && t.Serial != "" && t.NowIn == "" && !seated && (t.KeepsCode || t.Mode == cluster.Manual) {
-				row.Again = "/new-slot?" + url.Values{"label": {r.Slot}, "module": {t.Module}, "serial": {t.Serial}}.Encode()
+			_, member := s.State.Nodes[t.Node]
+			_, seated := s.State.Slots[r.Slot].Seats[t.Node]
+			hasCode := t.KeepsCode || t.Mode == cluster.Manual || t.Mode == cluster.Generated && t.Node != s.Node // which only that node knows for sure
+			if member && !seated && hasCode && t.Serial != "" && t.NowIn == "" {
+				row.Again = append(row.Again, crumb{t.Node, s.PageOn(t.Node, takePath(t.Module, t.Serial, r.Slot))})
 			}
 		}
 		rows = append(rows, row)
@@ -80,7 +82,7 @@ func forgetPage(c *call) error { return showForget(c, newForm("forget", nil)) }
 
 func showForget(c *call, f *form) error {
 	label := c.Param("label")
-	v := forgetView{label, removedSlots(c.m.Slots.Removed(label), c.m.State(), c.m.Name())}
+	v := forgetView{label, removedSlots(c.look(), c.m.Slots.Removed(label))}
 	if len(v.Removed) == 0 {
 		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
 	}

@@ -2,21 +2,44 @@ package webconf
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/webconf/situation"
 )
+
+func offerRemove(_ situation.Token, all situation.Tokens) nodeOffer {
+	return nodeOffer{Selected: len(all) == 1}
+}
+
+// Leaving returns the selected nodes.
+func (v slotActionView) Leaving() situation.SomeNodes { return v.selected() }
+
+// Ends reports whether no node has the slot afterwards.
+func (v slotActionView) Ends() bool { return len(v.Leavings) == len(v.Tokens) }
+
+// Losses returns what is lost when all selected nodes have removed the slot, and what brings it back.
+func (v slotActionView) Losses() (list []string) {
+	for _, l := range v.Leavings {
+		for _, text := range append(l.Losses(), l.Fallbacks()...) {
+			if !slices.Contains(list, text) {
+				list = append(list, text)
+			}
+		}
+	}
+	return list
+}
 
 // removeSlot takes a slot off this node, once it was confirmed where something is lost with it.
 func removeSlot(c *call) error {
 	label := c.Param("label")
 	f := c.readForm("remove")
 	l, err := c.m.Slots.Remove(c.Request().Context(), c.actor, label, f.text("confirm") != "")
-	if err != nil {
-		if !f.unconfirmed(err) {
-			if err := f.blame("", err); err != nil {
-				return err
-			}
-		}
-		return showSlot(c, label, f)
+	switch {
+	case f.unconfirmed(err):
+		return showSlotAction("remove")(c, f)
+	case err != nil:
+		return c.again(f, "", err, showSlotAction("remove"))
 	}
 	return c.done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s", label, l.Node, l.Serial, strings.TrimSpace(l.Memory()+" "+l.WayBack())))
 }

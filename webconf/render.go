@@ -4,7 +4,6 @@ import (
 	"html/template"
 	"maps"
 	"net/http"
-	"strconv"
 
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -32,8 +31,8 @@ func functions(files *static) template.FuncMap {
 
 		"openingMark": openingMark, "purposeWord": purposeWord, "shareWord": shareWord,
 
-		"runMark": runMark, "opensMark": opensMark, "stopsMark": stopsMark,
-		"levelWord": levelWord, "number": strconv.Atoi, "protectorWord": protectorWord, "guestWords": guestWords,
+		"runMark":   runMark,
+		"levelWord": levelWord, "protectorWord": protectorWord, "guestWords": guestWords,
 		"alertMark": alertMark, "objectName": objectName, "objectNoun": objectNoun, "objectWords": objectWords,
 
 		"policyWord": PolicyWord, "approvalMark": approvalMark, "requests": newRequestList,

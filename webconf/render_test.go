@@ -18,10 +18,7 @@ import (
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/hsms"
-	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/people"
-	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -59,7 +56,7 @@ func everyPage(only ...string) []drawnPage {
 		if state == "hostile" {
 			text = evil
 		}
-		for _, p := range slices.Concat(guidePages(), oneLoginPages(v, text), plainPages(v, text), meansPages(v, text), tokenPages(v, text), slotPages(v), packagePages(v, text), jobPages(v, text), identityPages(v, text), keysPages(v, text), settingsPages(v, text), slotSyncPages(v, text), waitingPages(v, text), backupPages(v, text), destinationPages(text), notificationPages(v.Now, text), issuingPages(v, text), escrowPages(v, text), signingPages(v, text), modulePages(v, text)) {
+		for _, p := range slices.Concat(guidePages(), oneLoginPages(v, text), plainPages(v, text), meansPages(v, text), tokenPages(v, text), slotPages(v, text), packagePages(v, text), jobPages(v, text), identityPages(v, text), keysPages(v, text), settingsPages(v, text), slotSyncPages(v, text), waitingPages(v, text), backupPages(v, text), destinationPages(text), notificationPages(v.Now, text), issuingPages(v, text), escrowPages(v, text), signingPages(v, text), modulePages(v, text)) {
 			p.may = func(cluster.Permission, string) bool { return state != "silent" }
 			p.Account, p.Node, p.Cluster, p.Notes = "alice", v.Node, v.State.Cluster.Name, []string{text}
 			p.surround(v, p, p.Nav)
@@ -99,12 +96,6 @@ func plainPages(v *situation.Situation, text string) []page {
 	list := []page{
 		{Name: "status", Title: "Status", Nav: "/", Data: newStatusView(v)},
 		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: newAlertsView(v)},
-		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmsOf(v, text)},
-		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: newHSMView(v, hsms.Overview{}, nil, false)},
-		{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: newRestartView(v)},
-		{Name: "custody", Title: "Custody", Nav: "/custody", Data: newCustodyView(v)},
-		{Name: "protection", Title: "Protection", Nav: "/hsm", Data: newProtectionView(v, nodekey.Sealing{Protector: cluster.ByFile, Where: text, Risk: text}, nodekey.SealConfig{})},
-		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: newProtectionView(v, nodekey.Sealing{Protector: cluster.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
 		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 2)},
 		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text}, 1)},
 		keylessPage(v, text, 2),
@@ -239,77 +230,6 @@ func approvalPages(v *situation.Situation, text string) []page {
 		list = append(list, page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: newRequestView(v, a, keptForm{})})
 		a.Node = "node1"
 		list = append(list, page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: newRequestView(v, a, keptForm{"/sync/make", []given{{"slot", text}}})})
-	}
-	return list
-}
-
-func slotPages(v *situation.Situation) []page {
-	list := []page{{Name: "slots", Title: "Slots", Nav: "/slots", Data: newSlotsView(v)}}
-	for _, serial := range []string{"", "0123"} {
-		for _, f := range []*form{newForm("slot", map[string]string{"label": "Slot01", "serial": serial}), failed("slot", "text")} {
-			f.Values.Set("serial", serial)
-			list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: newSlotFormView(v, f, []string{"softhsm", "luna"}, slots.Return{KeepsCode: serial == ""})})
-		}
-	}
-	f := failed("slot", evil) // a token with keys is taken into a slot that people guard elsewhere
-	f.Errors = append(f.Errors, fieldError{"replace_code", evil}, fieldError{"open_alone", evil}, fieldError{"send_keys", evil})
-	list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotFormView{Node: "node1", Serial: evil, Module: evil, Others: []string{"node2"}, Guards: []string{"node2"},
-		Shared: true, Apps: []string{evil}, Travels: evil, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: evil, Sync: &cluster.SyncPolicy{}}, MinCode: 8}})
-	token := slots.RemovedToken{FormerToken: cluster.FormerToken{Node: v.Node, Module: evil, Serial: evil, Mode: cluster.Manual, Level: 3}}
-	withRemoved := newSlotsView(v)
-	withRemoved.Removed = removedSlots([]slots.Removed{{Slot: evil, Current: true},
-		{Slot: evil, Tokens: []slots.RemovedToken{token}, Partition: cluster.Partition{Version: 1, Uses: cluster.Uses(), Accounts: cluster.SelectedAccounts, Selected: []string{evil}}}}, v.State, v.Node)
-	list = append(list, page{Name: "slots", Title: "Slots", Nav: "/slots", Data: withRemoved},
-		page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", evil), Data: forgetView{evil, withRemoved.Removed}})
-	for _, s := range v.Slots[:min(4, len(v.Slots))] {
-		for _, f := range []*form{nil, failed("activate", evil), failed("code", evil), failed("mode", evil), failed("manual", evil), failed("rotation", evil), failed("rotate", evil), failed("remove", evil), failed("uses", evil)} {
-			slot, err := newSlotView(v, s.Label)
-			if err != nil {
-				panic(err)
-			}
-			slot.Uses = newUsesView(v.State, s.Label, f)
-			slot.Uses.Accounts = append(slot.Uses.Accounts, choice{evil, evil, true})
-			slot.Sealing = nodekey.Sealing{Protector: "file", Where: "a key in the file " + evil, Risk: evil}
-			slot.Leaving = &slots.Leaving{Slot: s.Label, Node: v.Node, Serial: evil, Keys: 2, Apps: []string{evil}, Alone: []coverage.KeyName{{Label: evil}}, Last: true, Delete: evil}
-			slot.Modes = evil
-			list = append(list, page{Name: "slot", Title: "Slot " + s.Label, Nav: "/slots", Form: f, Data: slot})
-		}
-	}
-	list = append(list, custodyPages(v)...)
-	elsewhere := *v
-	elsewhere.Slots = nil
-	list = append(list, page{Name: "slots", Title: "Slots", Nav: "/slots", Data: newSlotsView(&elsewhere)})
-	for label := range v.State.Slots {
-		slot, err := newSlotView(&elsewhere, label)
-		if err != nil {
-			panic(err)
-		}
-		list = append(list, page{Name: "slot", Title: "Slot " + label, Nav: "/slots", Data: slot})
-		break
-	}
-	return list
-}
-
-func custodyPages(v *situation.Situation) []page {
-	var list []page
-	for label := range v.State.Slots {
-		for _, f := range []*form{newForm("custody", nil), failed("custody", evil), failed("prepare", evil), failed("leave", evil)} {
-			data, err := newCustodiansView(v, label, f)
-			if err != nil {
-				panic(err)
-			}
-			list = append(list, page{Name: "custodians", Title: "Custodians", Nav: "/slots", Form: f, Data: data})
-		}
-		if len(list) > 12 {
-			break
-		}
-	}
-	for _, account := range []string{"alice", "nobody"} {
-		for _, f := range []*form{newForm("open", nil), failed("open", evil)} {
-			data := newActivateView(v, account)
-			data.Running = map[string]string{"nobody": "job1"}[account]
-			list = append(list, page{Name: "activate", Title: "Activate slots", Nav: "/activate", Form: f, Data: data})
-		}
 	}
 	return list
 }

@@ -121,6 +121,8 @@ func whereDone(a approvals.View) string {
 		return paths.Slot(name) + "/import-key"
 	case strings.HasPrefix(a.Act, "key."), a.Act == "escrow.take":
 		return situation.KeyFilter{Slot: name}.Path("/coverage")
+	case a.Act == "slot.set-mode":
+		return paths.Slot(name) + "/mode"
 	case kind == "slot":
 		return paths.Slot(name)
 	}

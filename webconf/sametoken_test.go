@@ -35,18 +35,10 @@ func TestOneToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := together(plainSituation(3, 1, 2))
-	slot, err := newSlotView(v, "Slot01")
-	if err != nil {
-		t.Fatal(err)
-	}
 	cloud := together(plainSituation(3, 1, 1))
 	watched := cloud.State.Slots["Slot01"]
 	watched.Sync.Mode = cluster.ByDevice
 	cloud.State.Slots["Slot01"], cloud.Coverage[0].Device, cloud.Coverage[0].Hidden = watched, true, true
-	cloudSlot, err := newSlotView(cloud, "Slot01")
-	if err != nil {
-		t.Fatal(err)
-	}
 	conflict := conflictPages(v, "pair")[0]
 	pair := conflict.Data.(conflictView)
 	pair.Same, pair.Mine.Holders = []string{"node2"}, []string{"node1", "node2"}
@@ -62,10 +54,13 @@ func TestOneToken(t *testing.T) {
 		{page{Name: "key", Nav: "/coverage", Data: newKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
 		{page{Name: "key", Nav: "/coverage", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
 		{conflict, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. Once removed, it cannot be restored from a stored backup or from escrow.", "<b>node2 sees the same token</b>, so the key is also removed there.", "so the key is also renamed there"}},
-		{page{Name: "slot", Nav: "/slots", Data: slot}, []string{"node2 sees the same token</b>", "Afterwards, enter the new code on node2", "would be locked out by a code that only node1 has"}},
+		{slotToken(v, "Slot01", nil), []string{"node2 sees the same token</b>"}},
+		{slotFormPage(v, "Slot01", "code", nil), []string{"node1 and node2 see the same token.", "until somebody enters the new code there"}},
+		{slotFormPage(v, "Slot01", "mode", nil), []string{"would be locked out by a code that only node1 has"}},
 		{page{Name: "coverage", Nav: "/coverage", Data: newCoverageView(cloud, situation.KeyFilter{}, 1)}, []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
 		{page{Name: "key", Nav: "/coverage", Data: newKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})}, []string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},
-		{page{Name: "slot", Nav: "/slots", Data: cloudSlot}, []string{"The HSMs copy keys themselves.", "and its HSM copies the keys itself"}},
+		{slotMain(cloud, "Slot01"), []string{"The HSMs copy keys themselves."}},
+		{slotToken(cloud, "Slot01", nil), []string{"and its HSM copies the keys itself"}},
 		{page{Name: "slotsync", Nav: "/slots", Data: newSlotSyncView(v, keysync.SlotSync{Slot: "Slot01", Replicated: []string{"node1", "node2"}}, nil, nil)},
 			[]string{"node1 and node2 seem to use the same HSM", "By the HSMs themselves"}},
 	} {

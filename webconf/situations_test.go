@@ -273,9 +273,7 @@ func hsmsOf(v *situation.Situation, text string) hsmView {
 		{Node: v.Node, Module: "luna", Problem: text, Next: next(hsms.CheckModule)},
 		{Node: "node2", Module: text, Offline: true, Told: v.Now, Next: next(hsms.StartNode), Tokens: []hsms.Token{{Serial: "6", Slot: text}}},
 	}}
-	h := newHSMView(v, all, modulesOf(v, text), false)
-	h.Sealed = text
-	return h
+	return newHSMView(v, all, modulesOf(v, text), false)
 }
 
 func modulesOf(v *situation.Situation, text string) []modules.View {

@@ -49,7 +49,7 @@ func TestClosedSlots(t *testing.T) {
 			closeSeat(v, "Slot01", "node3", cluster.Manual, "")
 		}, []string{"bad: Slot Slot01 is closed on node2 and node3: waiting for its authentication code. /activate"}},
 		{"here alone", "1 warn", func(v *situation.Situation) { closeSeat(v, "Slot01", "node1", cluster.Manual, "") },
-			[]string{"bad: Slot Slot01 is closed on node1: waiting for its authentication code. /slots/Slot01#activate"}},
+			[]string{"bad: Slot Slot01 is closed on node1: waiting for its authentication code. /slots/Slot01/activate"}},
 		{"several", "3 warn", func(v *situation.Situation) {
 			closeSeat(v, "Slot01", "node1", cluster.Manual, "")
 			closeSeat(v, "Slot01", "node2", cluster.Manual, "")
@@ -63,7 +63,7 @@ func TestClosedSlots(t *testing.T) {
 		}, []string{"bad: Slot Slot01 is closed on node2: waiting for its authentication code. /activate", "info: Slot Slot02 is closed on node2. /activate"}},
 		{"no person can open it", "0 mute", func(v *situation.Situation) {
 			closeSeat(v, "Slot02", "node2", cluster.Generated, "")
-		}, []string{"bad: Slot Slot02 is not working on node2:  /on/node2/slots/Slot02"}},
+		}, []string{"bad: Slot Slot02 is not working on node2:  /on/node2/slots/Slot02/token"}},
 		{"on a node that does not answer", "0 mute", func(v *situation.Situation) {
 			closeSeat(v, "Slot01", "node2", cluster.Manual, "")
 			v.Seen["node2"] = acts.Seen{Last: v.Now.Add(-time.Hour)}

@@ -191,7 +191,7 @@ func TestPolicyByPages(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	b.get("/new-slot").wants(t, http.StatusOK, "Automatically")
+	b.get("/new-slot").wants(t, http.StatusOK, "Automatic")
 	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode, "sync", "manual")).wants(t, http.StatusOK, "Keys are synchronized by package file")
 	eventually(t, "node2 knows the slot", func() bool { _, ok := nodes[1].State().Slots["CA"]; return ok })
 	b.get("/new-slot?label=CA").wants(t, http.StatusOK, "Key synchronization is already set for this slot on all nodes")

@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -49,8 +50,6 @@ type usesView struct {
 	Values   *form
 	Uses     []choice
 	Accounts []choice // that can be selected
-	Allowed  []string // the uses that are allowed, in words
-	Who      string   // uses the slot now
 }
 
 // newUsesView shows what holds for a slot, or what somebody has entered and was refused.
@@ -70,12 +69,9 @@ func newUsesView(s *cluster.State, label string, f *form) *usesView {
 		}
 		values = shown
 	}
-	u := &usesView{Values: values, Who: accountWords(p)}
+	u := &usesView{Values: values}
 	for _, use := range cluster.Uses() {
 		u.Uses = append(u.Uses, choice{use, useWords[use], values.Has("use", use)})
-		if p.Allows(use) {
-			u.Allowed = append(u.Allowed, useWords[use])
-		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r cluster.RoleGrant) bool {
@@ -95,7 +91,33 @@ func accountsOf(p cluster.Partition) string {
 	return p.Accounts
 }
 
-func accountWords(p cluster.Partition) string {
+// AllowedUses names what the slot may be used for.
+func (v slotFacts) AllowedUses() string {
+	p := v.Slot.Partition
+	if p.Version == 0 {
+		return "All except key escrow"
+	}
+	return cmp.Or(useList(p), "None")
+}
+
+// useList names the uses that a slot allows.
+func useList(p cluster.Partition) string {
+	var allowed []string
+	for _, use := range cluster.Uses() {
+		switch text := useWords[use]; {
+		case !p.Allows(use):
+		case len(allowed) == 0:
+			allowed = append(allowed, text)
+		default:
+			allowed = append(allowed, strings.ToLower(text[:1])+text[1:])
+		}
+	}
+	return strings.Join(allowed, ", ")
+}
+
+// AllowedAccounts names who may work with its keys.
+func (v slotFacts) AllowedAccounts() string {
+	p := v.Slot.Partition
 	switch {
 	case accountsOf(p) == cluster.AllAccounts:
 		return "All, with the role for it"
@@ -108,7 +130,7 @@ func accountWords(p cluster.Partition) string {
 // setUses changes what is decided about a slot. Of two people who do so at once the second is told, and sees what there is now.
 func setUses(c *call) error {
 	label := c.Param("label")
-	f := c.readForm("uses")
+	f, show := c.readForm("uses"), showSlotAction("uses")
 	saw, err := f.version("version")
 	if err != nil {
 		return err
@@ -117,7 +139,7 @@ func setUses(c *call) error {
 	if q.Accounts == cluster.SelectedAccounts {
 		if q.Selected = f.Values["account"]; len(q.Selected) == 0 {
 			f.fail("account", "Select at least one account, or choose that no account uses the slot.")
-			return showSlot(c, label, f)
+			return show(c, f)
 		}
 	}
 	_, err = c.m.Slots.SetPartition(c.Request().Context(), c.actor, q)
@@ -125,12 +147,9 @@ func setUses(c *call) error {
 	case err == nil:
 		return c.done(paths.Slot(label), fmt.Sprintf("What slot %s may be used for has been saved.", label))
 	case f.outdated(err):
-		return showSlot(c, label, f)
+		return show(c, f)
 	}
-	if err := f.blame("name", err); err != nil {
-		return err
-	}
-	return showSlot(c, label, f)
+	return c.again(f, "name", err, show)
 }
 
 // SlotTitle is what people call a slot, with its label, for lists and menus.
@@ -155,20 +174,8 @@ func (f frame) SlotUses(label string) string {
 		return ""
 	}
 	p := f.state.Slots[label].Partition
-	var allowed []string
-	for _, use := range cluster.Uses() {
-		if p.Allows(use) {
-			allowed = append(allowed, useWords[use])
-		}
-	}
-	switch {
-	case len(allowed) == 0 && p.Version > 0:
-		return "For no keys"
-	case len(allowed) == 0, len(allowed) >= len(cluster.Uses())-1:
+	if p.Version == 0 || len(p.Uses) >= len(cluster.Uses())-1 {
 		return ""
 	}
-	for i, use := range allowed[1:] {
-		allowed[i+1] = strings.ToLower(use[:1]) + use[1:]
-	}
-	return strings.Join(allowed, ", ")
+	return cmp.Or(useList(p), "For no keys")
 }

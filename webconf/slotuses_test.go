@@ -17,8 +17,9 @@ func TestSlotUses(t *testing.T) {
 	anna := one.colleague(t, "anna", cluster.RoleGrant{Role: cluster.SecurityOfficer}, cluster.RoleGrant{Role: cluster.CryptoOfficer})
 	carl := one.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
 	one.slot(t, "ca", cluster.Generated)
-	carl.get("/slots/ca").wants(t, http.StatusOK, "Create key", "New CA keys, New OCSP responder keys", "A security officer can change this.")
-	anna.get("/slots/ca").wants(t, http.StatusOK, "Save uses and accounts", "Not affected: programs that use the token directly")
+	carl.get("/slots/ca").wants(t, http.StatusOK, "Create key", "All except key escrow")
+	carl.get("/slots/ca/uses").wants(t, http.StatusForbidden)
+	anna.get("/slots/ca/uses").wants(t, http.StatusOK, "Save uses and accounts", "Not affected: programs that use the token directly")
 
 	const name = `="Süd", Köln`
 	saved := anna.post("/slots/ca/uses", "version", "0", "name", name, "use", "new-ca", "use", "ca", "accounts", "selected", "account", "anna")

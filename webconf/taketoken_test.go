@@ -75,7 +75,7 @@ func TestTakeToken(t *testing.T) {
 	}
 
 	b.post("/slots/legacy/remove").wants(t, http.StatusUnprocessableEntity, "Keys that no other node has: root-of-legacy")
-	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "Slot legacy was removed from node1.", token.Serial, "Anyone who knows its code can use it in a slot again.", "No slots on node1 yet")
+	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "Slot legacy was removed from node1.", token.Serial, "Anyone who knows its code can use it in a slot again.", "No slots yet")
 	b.get("/slots/legacy").wants(t, http.StatusNotFound)
 	b.get("/audit?text=legacy").wants(t, http.StatusOK, "Slot removed from a node", "alice")
 	b.follow(b.post("/new-slot", fields("generated", testCode, "replace_code", "yes")...)).wants(t, http.StatusOK, "Slot legacy is ready on node1.")
@@ -84,7 +84,7 @@ func TestTakeToken(t *testing.T) {
 	}
 	b.follow(b.post("/slots/legacy/remove", "confirm", "yes")).wants(t, http.StatusOK, "node1 has kept its code")
 	again := b.get(takeLink(t, b, token.Serial))
-	again.wants(t, http.StatusOK, "Create slot on node1", "node1 has kept its code")
+	again.wants(t, http.StatusOK, "Create slot", "node1 has kept its code")
 	b.follow(b.post("/new-slot", "label", "legacy", "mode", "generated", "sync", "manual")).wants(t, http.StatusOK, token.Serial)
 }
 
@@ -108,7 +108,7 @@ func TestRemovedSlotPages(t *testing.T) {
 		t.Helper()
 		carl.follow(carl.post("/slots/ca/remove", "confirm", "yes")).wants(t, http.StatusOK, "Removed slots and tokens", "Uses: new CA keys", "Accounts: carl", "1 key", "Take back")
 	}
-	carl.get("/slots/ca").wants(t, http.StatusOK, "The cluster remembers these guards", guards)
+	carl.get("/slots/ca/remove").wants(t, http.StatusOK, "The cluster remembers these guards", guards)
 	remove()
 	form := carl.get("/new-slot?label=ca")
 	form.wants(t, http.StatusOK, "gets its earlier token", guards, "is as it was before the slot was removed")
@@ -170,12 +170,10 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 			c.do(chromedp.Click(chromedp.CSS(`input[name="mode"][value="generated"]`)), chromedp.WaitVisible(chromedp.ID("slot-replace_code")))
 		}},
 		at(one, "take-new", alone), at(one, "slots-differ", "/slots"),
-		{"slot-differs", one.site.URL + "/slots/Signing", func(c *chromium) {
-			c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("remove").open = document.getElementById("test").open = true`), chromedp.WaitVisible(chromedp.ID("remove-confirm")))
-		}},
+		at(one, "slot-differs", "/slots/Signing"), at(one, "slot-mode", "/slots/Signing/mode"), at(one, "slot-remove", "/slots/Signing/remove?on=node1&on=node2"),
 	}, []look{{"light", 1440, allRules}, {"dark", 1440, colorRules}, {"light", 390, allRules}})
-	c.do(chromedp.Navigate(one.site.URL+"/slots/Signing"), chromedp.WaitReady(chromedp.CSS("main")), chromedp.Evaluate[chromedp.Void](`document.getElementById("remove").open = true`),
-		chromedp.Click(chromedp.ID("remove-confirm")), chromedp.Click(chromedp.CSS("#remove .btn.danger")), chromedp.WaitVisible(chromedp.CSS("#others")))
+	c.do(chromedp.Navigate(one.site.URL+"/slots/Signing"), chromedp.Click(chromedp.ID("remove")), chromedp.Click(chromedp.CSS(`[name="on"][value="node1"]`)),
+		chromedp.Click(chromedp.CSS("main .form .btn.primary")), chromedp.Click(chromedp.ID("remove-confirm")), chromedp.Click(chromedp.CSS("main .btn.danger")), chromedp.WaitVisible(chromedp.CSS(".banner.ok")))
 	if text := evaluate[string](c, `document.querySelector("main").innerText`); !strings.Contains(text, "Signing was removed from node1") {
 		t.Errorf("after the removal: %s", text)
 	}

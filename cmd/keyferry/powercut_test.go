@@ -72,17 +72,17 @@ func powerCut(all, t *testing.T, d *testDemo) {
 
 	a.login(d.Nodes[0].WebConf, d.Admin)
 	a.menu("Activation")
-	a.reloadUntil("3 of 9 tokens")
+	a.reloadUntil("Closed on node1, node2 and node3")
 	a.screenshot("power-1-closed")
 	a.do("enter the code", chromedp.SendKeys(chromedp.CSS(`main input[type=password][name^="code."]`), d.Slots[0].PIN, chromedp.NodeVisible))
-	a.send("Open slots")
-	a.reloadUntil("demo-ca node3 Open")
+	a.send("Activate slots")
+	a.reloadUntil("demo-ca node3 Active")
 	a.screenshot("power-2-codes")
 	b.contribute(d.Nodes[1].WebConf, people["bert"])
 	b.reloadUntil("Waiting for others")
 	b.screenshot("power-3-first")
 	c.contribute(d.Nodes[2].WebConf, people["cleo"])
-	c.reloadUntil("vault node3 Open")
+	c.reloadUntil("vault node3 Active")
 	c.screenshot("power-4-second")
 	d.settle(t, "every slot of every node is open", func() bool {
 		for _, s := range d.states(t) {
@@ -149,7 +149,7 @@ func (b *tab) contribute(webconf string, p demoPerson) {
 	b.menu("Activation")
 	b.reloadUntil("of 2")
 	b.fill("passphrase", "passphrase of "+p.name)
-	b.send("Open slots")
+	b.send("Activate slots")
 }
 
 // daemon starts a node's daemon in place of the demo's own, or of the one before.

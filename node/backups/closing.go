@@ -39,6 +39,16 @@ func (b *Backups) Unsaved(slot string) Unsaved {
 	return Unsaved{append([]backedup.Key{}, b.verified().Unsaved(s, b.h.Name(), slot, remote)...), !backedup.Possible(s)}
 }
 
+// UnsavedOn is Unsaved for any node. Of another node's backups, only what it has reported counts.
+func (b *Backups) UnsavedOn(node, slot string) Unsaved {
+	if node == b.h.Name() {
+		return b.Unsaved(slot)
+	}
+	s := b.h.State()
+	remote := slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return !r.Local && r.Target != "" })
+	return Unsaved{backedup.Catalog{}.Unsaved(s, node, slot, remote), !backedup.Possible(s)}
+}
+
 // Save returns once no key of a slot is Unsaved. It only brings forward the backup that the node would create automatically, and hands
 // out nothing, so everybody who may close the slot may ask for it.
 func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) error {

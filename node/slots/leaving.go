@@ -50,8 +50,32 @@ func (s *Slots) Leaving(label string) (Leaving, error) {
 	return l, nil
 }
 
-func leavingOf(state *cluster.State, me string, rec seatRecord) Leaving {
-	slot, held := state.Slots[rec.Slot], state.Keys[rec.Slot]
+// Leavings tells what ends if these nodes remove a slot one after the other. For other nodes it goes by the replicated state.
+func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
+	state := s.h.State()
+	for i, name := range nodes {
+		seat := state.Slots[label].Seats[name]
+		if rec, err := s.record(label); err == nil && name == s.h.Name() {
+			l := leavingOf(state, name, rec, nodes[:i]...)
+			l.Delete = s.deletion(rec)
+			list = append(list, l)
+			continue
+		}
+		l := leavingOf(state, name, seatRecord{Slot: label, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Next: seat.Next}, nodes[:i]...)
+		l.Keeps = seat.Mode == cluster.Generated && !seat.CodeRefused
+		list = append(list, l)
+	}
+	return list
+}
+
+// leavingOf is for a node that leaves a slot after the nodes in gone.
+func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) Leaving {
+	slot, held := state.Slots[rec.Slot], maps.Clone(state.Keys[rec.Slot])
+	slot.Seats = maps.Clone(slot.Seats)
+	for _, name := range gone {
+		delete(slot.Seats, name)
+		delete(held, name)
+	}
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true, Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
 	same := coverage.SameTokens(slot)

@@ -13,6 +13,9 @@ func On(node, path string) string { return "/on/" + url.PathEscape(node) + path 
 // Slot is the page of a slot.
 func Slot(label string) string { return "/slots/" + url.PathEscape(label) }
 
+// SlotToken is the page of a node's token in a slot, on that node.
+func SlotToken(label string) string { return Slot(label) + "/token" }
+
 func SlotSync(label string) string { return Slot(label) + "/sync" }
 
 func Custody(label string) string { return Slot(label) + "/custody" }

@@ -30,7 +30,7 @@ func (v *Situation) LimitProblems() (list []Problem) {
 		if slot := v.State.Slots[s.Label]; slot.Sync.Mode == cluster.Automatic && len(slot.Seats) > 1 {
 			severity = Warn
 		}
-		list = append(list, Problem{hsmLimits.of(v.Node, s.Label), severity, text, remedy + " After you have changed the HSM, test the slot again.", paths.Slot(s.Label) + "#test", "Show slot"})
+		list = append(list, Problem{hsmLimits.of(v.Node, s.Label), severity, text, remedy + " After you have changed the HSM, test the slot again.", paths.SlotToken(s.Label) + "#test", "Show slot"})
 	}
 	return append(list, v.GapProblems()...)
 }

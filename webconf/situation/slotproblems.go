@@ -76,7 +76,7 @@ func (v *Situation) slotProblems() []Problem {
 		switch {
 		case s.State == cluster.Active && s.CodeRefused:
 			list = append(list, Problem{codeRefused.of(s.Node, s.Label), Bad, fmt.Sprintf("Slot %s will stay closed on %s after the next restart: its token rejects the stored code.", s.Label, s.Node),
-				"Another program has changed the code. The slot works until the next restart. Enter the current code, so that the node can replace it.", v.PageOn(s.Node, paths.Slot(s.Label)) + "#mend", "Enter code"})
+				"Another program has changed the code. The slot works until the next restart. Enter the current code, so that the node can replace it.", v.PageOn(s.Node, paths.SlotToken(s.Label)), "Enter code"})
 		case s.State == cluster.Active:
 		case s.waits() && s.ClosedBy != "":
 			onPurpose = append(onPurpose, s)
@@ -127,7 +127,7 @@ func (v *Situation) broken(node string, labels []string, reason string) Problem 
 	remedy := fmt.Sprintf("Applications on %s cannot use these keys until the problem is fixed. If a token is permanently lost, remove its slot from the node on the slot’s page.", node)
 	var parts []Problem
 	for _, label := range labels {
-		parts = append(parts, Problem{slotBroken.of(node, label), Bad, fmt.Sprintf("Slot %s is not working on %s: %s", label, node, reason), remedy, v.PageOn(node, paths.Slot(label)), "Show slot"})
+		parts = append(parts, Problem{slotBroken.of(node, label), Bad, fmt.Sprintf("Slot %s is not working on %s: %s", label, node, reason), remedy, v.PageOn(node, paths.SlotToken(label)), "Show slot"})
 	}
 	if len(parts) == 1 {
 		return parts[0]
@@ -163,7 +163,7 @@ func (v *Situation) closed(seats []seatOf, awaited string) (p Problem, several b
 	}
 	p.Text += "."
 	if len(seats) == 1 && seats[0].Node == v.Node && seats[0].Mode == cluster.Manual {
-		p.Path = paths.Slot(labels[0]) + "#activate"
+		p.Path = paths.Slot(labels[0]) + "/activate"
 	}
 	return p, false
 }

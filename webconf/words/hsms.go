@@ -23,7 +23,7 @@ func connectedMark(h hsms.HSM, t hsms.Token) Mark {
 	case !t.Connected:
 		return Mark{"bad", "bad", "Not connected"}
 	case t.Open:
-		return Mark{"ok", "ok", "Connected, open"}
+		return Mark{"ok", "ok", "Connected, active"}
 	case t.Slot == "" && !t.Admin:
 		return Mark{"mute", "free", "Connected, not used"}
 	}

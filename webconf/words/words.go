@@ -36,10 +36,8 @@ func SeatMark(state cluster.SeatState, mode string) Mark {
 	switch {
 	case state == cluster.Active:
 		return Mark{"ok", "ok", "Active"}
-	case state == cluster.Down && mode == cluster.Manual:
-		return Mark{"warn", "wait", "Waiting for code"}
-	case state == cluster.Down && mode == cluster.Shared:
-		return Mark{"warn", "wait", "Waiting for custodians"}
+	case state == cluster.Down && mode != cluster.Generated: // it waits for people
+		return Mark{"warn", "wait", "Closed"}
 	case state == cluster.Down:
 		return Mark{"bad", "bad", "Closed"}
 	}
@@ -54,7 +52,9 @@ func modeWord(mode string) string {
 	case cluster.Manual:
 		return "Manual"
 	case cluster.Shared:
-		return "Shared, m of n"
+		return "Shared"
+	case "kept":
+		return "Kept"
 	}
 	return mode
 }

@@ -1,0 +1,227 @@
+package webconf
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// A slotAction is a small page with a form about a slot.
+type slotAction struct {
+	title, template, guide string
+	offer                  func(situation.Token, situation.Tokens) nodeOffer // nil if it acts on the slot as a whole
+}
+
+// slotActions are these pages, by the name of their form, which is also the end of their path.
+var slotActions = map[string]slotAction{
+	"mode":       {"Authentication mode", "slotmode", "slots-and-codes#change-the-code-or-the-mode", offerMode},
+	"activate":   {"Activate slot", "slotcodes", "slots-and-codes#activate-a-slot", offerActivate},
+	"deactivate": {"Deactivate slot", "slotcodes", "slots-and-codes#deactivate-a-slot", offerDeactivate},
+	"code":       {"Change authentication code", "slotcodes", "slots-and-codes#change-the-code-or-the-mode", offerCode},
+	"rotate":     {"Stored code", "slotcodes", "slots-and-codes#if-another-program-changed-the-code", offerRotate},
+	"uses":       {"Name, uses and accounts", "slotsettings", "slots-and-codes#name-a-slot-and-limit-what-it-is-used-for", nil},
+	"level":      {"Security level", "slotsettings", "slots-and-codes#keep-keys-of-hsms-out-of-software", nil},
+	"test":       {"HSM test", "slotsettings", "which-hsms", offerTest},
+	"remove":     {"Remove slot", "slotremove", "slots-and-codes#remove-a-slot-from-a-node", offerRemove},
+}
+
+// targets returns the tokens on which the form can act.
+func (a slotAction) targets(all situation.Tokens) situation.Tokens {
+	return all.Where(func(t situation.Token) bool { return a.offer == nil || a.offer(t, all).Cannot == "" })
+}
+
+type slotActionView struct {
+	slotFacts
+	Action  string
+	Nodes   nodeChoice
+	Targets situation.Tokens // that can be selected
+
+	Uses     *usesView
+	Test     slotTest        // of this node
+	Unsaved  []unsavedOn     // before it is deactivated
+	Leavings []slots.Leaving // of the selected nodes
+}
+
+type unsavedOn struct {
+	backups.Unsaved
+	Nodes situation.SomeNodes
+}
+
+// newSlotActionView is for a form that acts on this node if here is true, and otherwise on those that are selected.
+func newSlotActionView(s *situation.Situation, label, action string, here bool, f *form) (slotActionView, error) {
+	facts, err := newSlotFacts(s, label)
+	if err != nil {
+		return slotActionView{}, err
+	}
+	v, offered := slotActionView{slotFacts: facts, Action: action}, facts.Tokens
+	if here {
+		offered = offered.Where(func(t situation.Token) bool { return t.Node == s.Node })
+	}
+	v.Targets = slotActions[action].targets(offered)
+	if action == "uses" {
+		v.Uses = newUsesView(s.State, label, f)
+	}
+	return v, nil
+}
+
+// offer is what the form says about a node.
+func (v slotActionView) offer(node string) nodeOffer {
+	t := v.Tokens.On(node)
+	if t == nil {
+		return nodeOffer{Omit: true}
+	}
+	return slotActions[v.Action].offer(*t, v.Tokens)
+}
+
+func (v slotActionView) page(f *form) page {
+	a := slotActions[v.Action]
+	return page{Name: a.template, Title: a.title, Nav: "/slots", Guide: a.guide, Crumbs: v.crumbs(), Form: f, Data: v}
+}
+
+// actsHere reports whether the form of this request is for this node, so that no others are offered when it is shown.
+func (c *call) actsHere() bool {
+	return c.via != nil || c.Request().Method == post && !c.Request().PostForm.Has(onFormField)
+}
+
+// slotActionPage returns the handler that shows one of slotActions.
+func slotActionPage(action string) func(*call) error {
+	return func(c *call) error { return showSlotAction(action)(c, nil) }
+}
+
+func showSlotAction(action string) func(*call, *form) error {
+	return func(c *call, f *form) error {
+		v, err := newSlotActionView(c.look(), c.Param("label"), action, c.actsHere(), f)
+		if err != nil {
+			return err
+		}
+		if slotActions[action].offer != nil && !c.actsHere() {
+			v.Nodes = c.chooseNodes(action, v.offer)
+		}
+		switch action {
+		case "deactivate":
+			v.findUnsaved(c.m.Backups.UnsavedOn)
+		case "remove":
+			v.Leavings = c.m.Slots.Leavings(v.Label, v.selected())
+		case "test":
+			if v.Here() != nil {
+				if v.Test.SlotTest, err = c.m.Modules.SlotTest(v.Label); err != nil {
+					return err
+				}
+			}
+		}
+		return c.show(v.page(f))
+	}
+}
+
+// selected returns the nodes on which the form acts as it is.
+func (v slotActionView) selected() []string {
+	if len(v.Nodes.Nodes) == 0 {
+		return v.Targets.Nodes()
+	}
+	var names []string
+	for _, o := range v.Nodes.Nodes {
+		if o.Selected {
+			names = append(names, o.Name)
+		}
+	}
+	return names
+}
+
+// Named says how the code begins, as far as this node knows: the HSMs of a slot are mostly alike.
+func (v slotActionView) Named() string { return namedSlot(v.s, v.Label) }
+
+// MinCode is the length of the shortest code that all targets accept.
+func (v slotActionView) MinCode() int {
+	n := node.MinCode
+	for _, t := range v.Targets {
+		n = max(n, t.Min)
+	}
+	return n
+}
+
+// A codeChange is what else happens when some tokens get new codes.
+type codeChange struct {
+	Apps   []string // with the nodes on which they use the slot
+	Shared []string // for each token that several nodes see, these nodes
+}
+
+// Change returns the effects of new codes on some tokens.
+func (v slotFacts) Change(tokens situation.Tokens) codeChange {
+	var c codeChange
+	for _, name := range v.Apps {
+		if on := tokens.Where(func(t situation.Token) bool { return v.s.State.Apps[name].On(t.Node) }); len(on) > 0 {
+			c.Apps = append(c.Apps, name+" on "+on.Nodes().String())
+		}
+	}
+	for _, t := range tokens {
+		group := append(slices.Clone(t.Same.Items()), t.Node)
+		slices.Sort(group)
+		if names := words.And(group); len(group) > 1 && !slices.Contains(c.Shared, names) {
+			c.Shared = append(c.Shared, names)
+		}
+	}
+	return c
+}
+
+// sameAs returns a node before t's that sees the same token. The code of that token must be changed only once.
+func sameAs(t situation.Token, all situation.Tokens) string {
+	for _, other := range all {
+		if other.Node < t.Node && other.Online && other.AuthMode() == t.AuthMode() && slices.Contains(t.Same.Items(), other.Node) {
+			return other.Node
+		}
+	}
+	return ""
+}
+
+func inMode(t situation.Token) string { return t.AuthMode() + " mode" }
+
+// isCode reports whether a token has refused a code.
+func isCode(err error) bool {
+	return errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || errors.Is(err, hsm.CodeLength) || errors.Is(err, hsm.CodeForm)
+}
+
+// A slotForm is how a form about a slot is read, and shown again.
+type slotForm struct {
+	name   string
+	secret []string
+	field  string                   // that errors are about; for "old", see oldOrNew
+	show   func(*call, *form) error // nil: its page in slotActions
+}
+
+// run calls act, and leads to the slot's page with the note that act returns.
+func (s slotForm) run(c *call, act func(ctx context.Context, label string, f *form) (done string, err error)) error {
+	label, f := c.Param("label"), c.readForm(s.name, s.secret...)
+	done, err := act(c.Request().Context(), label, f)
+	if err != nil {
+		if s.field == "old" {
+			s.field = oldOrNew(f, err)
+		}
+		if err := f.blame(s.field, err); err != nil {
+			return err
+		}
+	}
+	switch {
+	case f.ok():
+		return c.done(paths.Slot(label), done)
+	case s.show != nil:
+		return s.show(c, f)
+	}
+	return showSlotAction(s.name)(c, f)
+}
+
+// oldOrNew blames the field of the current code for what the token said about it.
+func oldOrNew(f *form, err error) string {
+	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || f.text("mode") != cluster.Manual {
+		return "old"
+	}
+	return "new"
+}

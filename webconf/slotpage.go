@@ -1,0 +1,225 @@
+package webconf
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// slotFacts are what all pages of a slot have.
+type slotFacts struct {
+	slotRow
+	Slot cluster.Slot // zero before the cluster knows it
+
+	s *situation.Situation
+}
+
+func newSlotFacts(s *situation.Situation, label string) (slotFacts, error) {
+	slot, known := s.State.Slots[label]
+	v := slotFacts{newSlotRow(s, label), slot, s}
+	if !known && len(v.Tokens) == 0 {
+		return v, httperr.NotFound("there is no slot %q in this cluster", label)
+	}
+	same := coverage.SameTokens(slot)
+	for i, t := range v.Tokens {
+		if t.Node != s.Node {
+			v.Tokens[i].Same = cluster.ListOf(same.Others(t.Node)...)
+		}
+	}
+	return v, nil
+}
+
+// Here is the token of this node, or nil.
+func (v slotFacts) Here() *situation.Token { return v.Tokens.On(v.s.Node) }
+
+// Path is the page of the slot.
+func (v slotFacts) Path() string { return paths.Slot(v.Label) }
+
+// TokenPath is the page of a node's token.
+func (v slotFacts) TokenPath(node string) string { return v.s.PageOn(node, paths.SlotToken(v.Label)) }
+
+// Seat is what the cluster has decided about a node's token.
+func (v slotFacts) Seat(node string) cluster.Seat { return v.Slot.Seats[node] }
+
+// Protection says what protects the codes that a node stores.
+func (v slotFacts) Protection(node string) string {
+	return protectorWord(v.s.State.Nodes[node].Protector)
+}
+
+// AppsOn returns the applications that use the slot on a node.
+func (v slotFacts) AppsOn(node string) []string { return slots.AppsOf(v.s.State, v.Label, node) }
+
+// RotationDue is when a node replaces its code automatically; zero: never.
+func (v slotFacts) RotationDue(t situation.Token) time.Time {
+	if len(t.Same.Items()) > 0 {
+		return time.Time{}
+	}
+	return slots.RotationDue(v.Slot, cluster.Seat{Node: t.Node, Mode: t.Mode, CodeFacts: t.CodeFacts})
+}
+
+// Custodians returns the newest split of its code, or nil.
+func (v slotFacts) Custodians() *cluster.Split {
+	if p, ok := v.Slot.Newest(); ok {
+		return &p
+	}
+	return nil
+}
+
+// FixedCode reports whether only the HSM's own tools can change the code on this node.
+func (v slotFacts) FixedCode() bool { return v.Here() != nil && v.Here().Fixed }
+
+// Offers reports whether a form of slotActions can act on some node.
+func (v slotFacts) Offers(form string) bool { return len(slotActions[form].targets(v.Tokens)) > 0 }
+
+func (v slotFacts) crumbs() []crumb { return []crumb{{v.Label, v.Path()}} }
+
+type slotView struct {
+	slotFacts
+	Nodes    listing.List[slotNode]
+	SomeKeys []coverage.KeyName
+	Waiting  int           // keys that wait for a person
+	Guests   []slots.Guest // tokens that wait to take part
+	Tasks    []issuing.Task
+	Access   whocan.Answer
+}
+
+// A slotNode is a node with its token, if it has one.
+type slotNode struct {
+	Name  string
+	Token *situation.Token
+}
+
+// rank puts nodes that need nothing last.
+func (n slotNode) rank() int {
+	switch {
+	case n.Token == nil:
+		return 1
+	case n.Token.Mark().Tone == "ok":
+		return 2
+	}
+	return 0
+}
+
+func slotPage(c *call) error { return showSlot(c, nil) }
+
+func showSlot(c *call, f *form) error {
+	label := c.Param("label")
+	r, err := c.listing(paths.Slot(label))
+	if err != nil {
+		return err
+	}
+	v, err := newSlotView(c.look(), label, r)
+	if err != nil {
+		return err
+	}
+	return c.show(page{Name: "slot", Title: "Slot " + cmp.Or(v.Slot.Title(), label), Nav: "/slots", Live: true, Form: f, Data: v})
+}
+
+func newSlotView(s *situation.Situation, label string, r listing.Request) (slotView, error) {
+	facts, err := newSlotFacts(s, label)
+	if err != nil {
+		return slotView{}, err
+	}
+	v := slotView{slotFacts: facts, Waiting: s.WaitingNow(label), Guests: slots.Guests(s.State, label)}
+	if v.Slot.Label != "" {
+		v.Access = s.WhoCan().Slot(label)
+	}
+	if here := v.Here(); here != nil && here.Active() {
+		v.Tasks = s.TasksOf(label, "")
+	}
+	for i := range s.Coverage {
+		if k := &s.Coverage[i]; k.Slot == label {
+			if v.add(k); v.Keys <= slotKeys {
+				v.SomeKeys = append(v.SomeKeys, k.Key)
+			}
+		}
+	}
+	var nodes []slotNode
+	for _, name := range s.Names() {
+		nodes = append(nodes, slotNode{name, v.Tokens.On(name)})
+	}
+	byState := func(a, b slotNode) int { return a.rank() - b.rank() }
+	if len(nodes) > slotNodeRows { // so that no problem is on a later page
+		slices.SortStableFunc(nodes, byState)
+	}
+	v.Nodes = listing.New(r, nodes, slotNodeRows, []listing.Column[slotNode]{
+		{Title: "Node", Key: "node", Compare: func(a, b slotNode) int { return cmp.Compare(a.Name, b.Name) }},
+		{Title: "State", Key: "state", Compare: byState},
+		{Title: "Mode", Class: "extra"}, {Title: "Token", Class: "extra"}, {Title: "Keys", Class: "num extra"}, {Title: "Actions", Class: "acts"},
+	}...)
+	return v, nil
+}
+
+// KeysPath is the page of the slot on a node where keys can be created, this one if possible. It is empty if there is none.
+func (v slotView) KeysPath() string {
+	active := v.Tokens.Where(situation.Token.Active)
+	switch {
+	case len(active) == 0:
+		return ""
+	case active.On(v.s.Node) != nil:
+		return v.Path()
+	}
+	return paths.On(active[0].Node, v.Path())
+}
+
+// A slotTokenView is the token of this node, with what only this node knows of it.
+type slotTokenView struct {
+	slotFacts
+	Token   situation.Token
+	Sealing nodekey.Sealing
+	Test    slotTest
+}
+
+// Split is the one from which a shared token has its code.
+func (v slotTokenView) Split() cluster.Split {
+	p, _ := v.Slot.Generation(v.Seat(v.Token.Node).Generation)
+	return p
+}
+
+// Alone is the token as a list.
+func (v slotTokenView) Alone() situation.Tokens { return situation.Tokens{v.Token} }
+
+// Repair is the mode that the token gets from somebody who knows a code that another program has set; empty if it needs none.
+func (v slotTokenView) Repair() string {
+	switch t := v.Token; {
+	case t.CodeRefused:
+		return t.AuthMode()
+	case t.Mode == cluster.Shared && !t.Active():
+		return cluster.Generated
+	}
+	return ""
+}
+
+func slotTokenPage(c *call) error { return showSlotToken(c, nil) }
+
+func showSlotToken(c *call, f *form) error {
+	facts, err := newSlotFacts(c.look(), c.Param("label"))
+	if err != nil {
+		return err
+	}
+	if facts.Here() == nil {
+		return httperr.NotFound("%s has no token in slot %q", c.m.Name(), facts.Label)
+	}
+	test, err := c.m.Modules.SlotTest(facts.Label)
+	if err != nil {
+		return err
+	}
+	return c.show(slotTokenPageOf(facts, c.m.Node().Sealing(), test, f))
+}
+
+func slotTokenPageOf(facts slotFacts, sealing nodekey.Sealing, test modules.SlotTest, f *form) page {
+	v := slotTokenView{facts, *facts.Here(), sealing, slotTest{test}}
+	return page{Name: "slottoken", Title: "Token of " + v.Label, Nav: "/slots", Crumbs: v.crumbs(), Live: true, Form: f, Data: v}
+}

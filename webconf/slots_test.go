@@ -1,0 +1,257 @@
+package webconf
+
+import (
+	"maps"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/node/nodekey"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+func slotPages(v *situation.Situation, text string) []page {
+	list := []page{
+		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: hsmsOf(v, text)},
+		{Name: "hsm", Title: "HSMs", Nav: "/hsm", Data: newHSMView(v, hsms.Overview{}, nil, false)},
+		{Name: "restart", Title: "Restart forecast", Nav: "/restart", Data: newRestartView(v, listing.Request{})},
+		{Name: "custody", Title: "Custody", Nav: "/custody", Data: newCustodyView(v, listing.Request{})},
+		{Name: "protection", Title: "Protection", Nav: "/hsm", Data: newProtectionView(v, nodekey.Sealing{Protector: cluster.ByFile, Where: text, Risk: text}, nodekey.SealConfig{})},
+		{Name: "protection", Title: "Protection", Nav: "/hsm", Form: failed("protect", text), Data: newProtectionView(v, nodekey.Sealing{Protector: cluster.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text})},
+	}
+	nodes := newNodeChoice(v, "slot", func(node string) nodeOffer { return offerNewSlot(v, "Slot01", node) })
+	for _, serial := range []string{"", "0123"} {
+		for _, f := range []*form{newForm("slot", map[string]string{"label": "Slot01"}), failed("slot", text)} {
+			f.Values.Set("serial", serial)
+			list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: newSlotFormView(v, f, nodes, []string{"softhsm", "luna"}, slots.Return{})})
+		}
+	}
+	f := failed("slot", text) // a token with keys is taken into a slot that people guard elsewhere
+	f.Errors = append(f.Errors, fieldError{"replace_code", text}, fieldError{"open_alone", text}, fieldError{"send_keys", text})
+	list = append(list, page{Name: "newslot", Title: "New slot", Nav: "/slots", Form: f, Data: slotFormView{Serial: text, Module: text, Guards: []string{"node2"},
+		Shared: true, Apps: []string{text}, Travels: text, GoTo: []string{"node2"}, Seen: 3, Return: slots.Return{Note: text, Sync: &cluster.SyncPolicy{}}}})
+
+	token := slots.RemovedToken{FormerToken: cluster.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: cluster.Manual, Level: 3}}
+	all := newSlotsView(v, listing.Request{})
+	all.Removed = removedSlots(v, []slots.Removed{{Slot: text, Current: true},
+		{Slot: text, Tokens: []slots.RemovedToken{token}, Partition: cluster.Partition{Version: 1, Uses: cluster.Uses(), Accounts: cluster.SelectedAccounts, Selected: []string{text}}}})
+	list = append(list, slotList(v), page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
+		page{Name: "forget", Title: "Forget", Nav: "/slots", Form: failed("forget", text), Data: forgetView{text, all.Removed}})
+
+	elsewhere := *v
+	elsewhere.Slots = nil
+	for i, s := range v.Slots[:min(3, len(v.Slots))] {
+		list = append(list, slotMain(v, s.Label), slotToken(v, s.Label, failed("mode", text)))
+		for _, action := range slices.Sorted(maps.Keys(slotActions)) {
+			list = append(list, slotFormPage(v, s.Label, action, failed(action, text)))
+		}
+		if i == 0 {
+			list = append(list, slotMain(&elsewhere, s.Label), slotFormPage(&elsewhere, s.Label, "mode", nil))
+			data := slotFormPage(v, s.Label, "remove", nil).Data.(slotActionView)
+			data.Leavings = []slots.Leaving{{Slot: s.Label, Node: v.Node, Serial: text, Keys: 2, Apps: []string{text}, Alone: []coverage.KeyName{{Label: text}}, Delete: text}}
+			list = append(list, data.page(nil))
+		}
+	}
+	return append(list, custodyPages(v)...)
+}
+
+func slotList(v *situation.Situation) page {
+	return page{Name: "slots", Title: "Slots", Nav: "/slots", Data: newSlotsView(v, listing.Request{})}
+}
+
+func slotMain(v *situation.Situation, label string) page {
+	data, err := newSlotView(v, label, listing.Request{})
+	if err != nil {
+		panic(err)
+	}
+	return page{Name: "slot", Title: "Slot " + label, Nav: "/slots", Data: data}
+}
+
+func slotToken(v *situation.Situation, label string, f *form) page {
+	facts, err := newSlotFacts(v, label)
+	if err != nil {
+		panic(err)
+	}
+	return slotTokenPageOf(facts, nodekey.Sealing{Where: "a key in the file " + evil, Risk: evil}, modules.SlotTest{}, f)
+}
+
+func slotFormPage(v *situation.Situation, label, action string, f *form) page {
+	data, err := newSlotActionView(v, label, action, false, f)
+	if err != nil {
+		panic(err)
+	}
+	if slotActions[action].offer != nil {
+		data.Nodes = newNodeChoice(v, action, data.offer)
+	}
+	return data.page(f)
+}
+
+func custodyPages(v *situation.Situation) []page {
+	var list []page
+	for label := range v.State.Slots {
+		for _, f := range []*form{newForm("custody", nil), failed("custody", evil), failed("prepare", evil), failed("leave", evil)} {
+			data, err := newCustodiansView(v, label, f)
+			if err != nil {
+				panic(err)
+			}
+			list = append(list, page{Name: "custodians", Title: "Custodians", Nav: "/slots", Form: f, Data: data})
+		}
+		if len(list) > 12 {
+			break
+		}
+	}
+	for _, account := range []string{"alice", "nobody"} {
+		for _, f := range []*form{newForm("open", nil), failed("open", evil)} {
+			data := newActivateView(v, account)
+			data.Running = map[string]string{"nobody": "job1"}[account]
+			list = append(list, page{Name: "activate", Title: "Activate slots", Nav: "/activate", Form: f, Data: data})
+		}
+	}
+	return list
+}
+
+// TestSlotStates: the pages claim no more than is known, and forms select only nodes on which they can act.
+func TestSlotStates(t *testing.T) {
+	t.Parallel()
+	files, err := newStatic()
+	if err != nil {
+		t.Fatal(err)
+	}
+	views, err := newViews(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	change := func(v *situation.Situation, node string, f func(*cluster.Seat)) {
+		seat := v.State.Slots["Slot01"].Seats[node]
+		f(&seat)
+		v.State.Slots["Slot01"].Seats[node] = seat
+	}
+	healthy, mixed, large := plainSituation(3, 1, 1), plainSituation(5, 1, 1), plainSituation(100, 1, 1)
+	change(mixed, "node2", func(s *cluster.Seat) { s.Mode, s.State = cluster.Manual, cluster.Down })
+	change(mixed, "node5", func(s *cluster.Seat) { s.CodeRefused = true })
+	mixed.Seen["node3"] = acts.Seen{}
+	delete(mixed.State.Slots["Slot01"].Seats, "node4")
+	mixed.State.Apps["ejbca"] = cluster.App{Name: "ejbca", Slots: []string{"Slot01"}, Nodes: []string{"node2"}}
+	change(large, "node99", func(s *cluster.Seat) { s.State = cluster.Broken })
+	for _, c := range []struct {
+		v           *situation.Situation
+		page        page
+		says, never []string
+		selects     string
+	}{
+		{healthy, slotList(healthy), []string{"Active on all nodes", "Change mode"}, []string{"Activate slot"}, ""},
+		{mixed, slotList(mixed), []string{"Active on node1 ", "Active until restart on node5", "Closed on node2", "Unknown on node3", "No token on node4", "Modes differ", "Activate slot"}, []string{"Active on all"}, ""},
+		{large, slotList(large), []string{"Active on 99 nodes", "Not working on node99"}, nil, ""},
+		{large, slotMain(large, "Slot01"), []string{"Not working", "1 to 20 of 100"}, nil, ""},
+		{mixed, slotMain(mixed, "Slot01"), []string{"The node is offline", "Repair : token on node5", "Create here : on node4", "activated without people"}, nil, ""},
+		{mixed, slotFormPage(mixed, "Slot01", "mode", nil), []string{"Manual on node2", "Plan a restart of ejbca on node2", "only needed if another program"}, nil, "node1 node2 node3 node5"},
+		{healthy, slotFormPage(healthy, "Slot01", "mode", nil), []string{"current mode", "switch to manual mode first"}, nil, "node1 node2 node3"},
+		{mixed, slotFormPage(mixed, "Slot01", "activate", nil), nil, nil, "node2"},
+		{mixed, slotFormPage(mixed, "Slot01", "rotate", nil), []string{"No application is known"}, nil, "node1"},
+		{mixed, slotFormPage(mixed, "Slot01", "remove", nil), []string{"Continue"}, nil, ""},
+	} {
+		c.page.may = func(cluster.Permission, string) bool { return true }
+		c.page.surround(c.v, c.page, c.page.Nav)
+		html, err := views.draw(c.page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := reply{status: http.StatusOK, body: string(html)}
+		r.wants(t, http.StatusOK, c.says...)
+		for _, text := range c.never {
+			if strings.Contains(r.text(), text) {
+				t.Errorf("%s says %q", c.page.Title, text)
+			}
+		}
+		if got := strings.Join(selectedNodes(r), " "); got != c.selects {
+			t.Errorf("%s selects %q, want %q", c.page.Title, got, c.selects)
+		}
+	}
+}
+
+var selectedNode = regexp.MustCompile(`name="on" value="(\w+)"( checked|>)`)
+
+// selectedNodes returns the nodes that the form of a page would send.
+func selectedNodes(r reply) (names []string) {
+	for _, m := range selectedNode.FindAllStringSubmatch(r.body, -1) {
+		if m[2] != ">" || strings.Contains(r.body, `type="hidden" `+m[0]) {
+			names = append(names, m[1])
+		}
+	}
+	return names
+}
+
+// TestSlotOnAllNodes follows a slot through the forms of one node, with the nodes that they select.
+func TestSlotOnAllNodes(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2)
+	one, two := nodes[0], nodes[1]
+	one.administrator(t)
+	b := one.loggedIn(t)
+	const slot = "/slots/ca"
+	send := func(form, page string, fields ...string) reply {
+		t.Helper()
+		var on []string
+		eventually(t, page+" selects both nodes", func() bool { on = selectedNodes(b.get(page)); return len(on) == 2 })
+		action, _, _ := strings.Cut(page, "?")
+		return b.follow(b.post(action, selecting(form, page, strings.Join(on, " "), fields...)...))
+	}
+	const done = "Done on 2 of 2 nodes"
+	send("slot", "/new-slot", "label", "ca", "mode", cluster.Generated, "sync", cluster.Automatic).wants(t, http.StatusOK, done)
+	if _, err := one.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "node2 has the key", func() bool { return len(one.State().Keys["ca"]["node2"].Keys) == 1 })
+
+	// A current code that was typed for another choice is not tried.
+	send("mode", slot+"/mode", "mode", cluster.Manual, "old", "left in the form", "new", testCode, "again", testCode).wants(t, http.StatusOK, done)
+	b.get(slot+"/deactivate?on=node2").wants(t, http.StatusOK, "There is no current backup of the key root")
+	if u := two.Backups.UnsavedOn("node1", "ca"); len(u.Keys) != 1 {
+		t.Errorf("node2 finds these keys of node1 without a backup: %v", u.Keys)
+	}
+	send("deactivate", slot+"/deactivate").wants(t, http.StatusOK, done)
+	send("activate", slot+"/activate", "code", testCode).wants(t, http.StatusOK, done)
+	send("code", slot+"/code", "old", testCode, "new", "another code", "again", "another code").wants(t, http.StatusOK, done)
+	send("mode", slot+"/mode", "mode", slots.Kept, "old", "another code").wants(t, http.StatusOK, done)
+	b.post(slot+"/mode", "mode", cluster.Manual, "new", testCode, "again", "mistyped").wants(t, http.StatusUnprocessableEntity, "The two entries")
+	b.get("/on/node2"+slot+"/token").wants(t, http.StatusOK, "Node node2", "Kept: people have it")
+
+	// Another program changes the code on node2, which is repaired through node1.
+	here, err := two.Slots.One("ca")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := two.soft
+	cfg.Name, cfg.Lock = "application", filepath.Join(t.TempDir(), "lock")
+	if err := hsmtest.Start(t, cfg).Token(here.Serial).SetCode(t.Context(), []byte("another code"), []byte(testCode)); err != nil {
+		t.Fatal(err)
+	}
+	b.post("/on/node2"+slot+"/try").wants(t, http.StatusUnprocessableEntity)
+	eventually(t, "node1 offers the repair", func() bool { return strings.Contains(b.get(slot).text(), "Repair : token on node2") })
+	repair := func(code string) reply {
+		return b.post("/on/node2"+slot+"/mode", "repair", "yes", "mode", slots.Kept, "old", code)
+	}
+	repair("a typing error").wants(t, http.StatusUnprocessableEntity, "is wrong", "Store code on node2")
+	b.follow(repair(testCode)).wants(t, http.StatusOK, "node2 now stores the code")
+
+	const last = "Keys that no other node has: root"
+	if r := b.get(slot + "/remove?on=node2"); strings.Contains(r.text(), last) || !strings.Contains(r.text(), "The other nodes keep it") {
+		t.Errorf("removing one of two copies: %s", r.text())
+	}
+	both := slot + "/remove?on=node1&on=node2"
+	b.get(both).wants(t, http.StatusOK, last, "No other node has this slot", "Remove the slot anyway")
+	send("remove", both, "confirm", "yes").wants(t, http.StatusOK, done)
+	eventually(t, "both tokens can be taken back", func() bool { return strings.Count(b.get("/slots").text(), "Take back on") == 2 })
+}
