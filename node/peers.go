@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
 	"strconv"
 	"sync"
 	"time"
@@ -180,9 +182,30 @@ func (p *Peers) poll(ctx context.Context, name string) {
 			p.m.Sync.Nudge()
 		}
 	} else {
-		s.Error = err.Error()
+		s.Error = whySilent(err)
 	}
 	p.seen[name] = s
+}
+
+// whySilent words the error of a health check for people.
+func whySilent(err error) string {
+	var request *url.Error
+	var lookup *net.DNSError
+	switch {
+	case errors.Is(err, unix.ECONNREFUSED):
+		return "its address refuses connections, so its daemon is probably not running"
+	case errors.Is(err, unix.EHOSTUNREACH), errors.Is(err, unix.ENETUNREACH):
+		return "there is no route to its address"
+	case errors.As(err, &lookup):
+		return "its host name " + lookup.Name + " cannot be resolved"
+	case errors.Is(err, context.DeadlineExceeded):
+		return "it does not answer in time"
+	case errors.Is(err, io.EOF), errors.Is(err, unix.ECONNRESET):
+		return "it has closed the connection"
+	case errors.As(err, &request):
+		return request.Err.Error()
+	}
+	return err.Error()
 }
 
 // health asks a node how it is.

@@ -83,7 +83,7 @@ func TestAcceptKeys(t *testing.T) {
 	if s := summary(); s.Gaps != 0 || s.Stuck != 0 || s.Accepted != 3 {
 		t.Errorf("after: %+v", s)
 	}
-	if p := problems(); strings.Contains(p, "stays-") || strings.Contains(p, "cannot be copied") || strings.Contains(p, "Only node1") {
+	if p := problems(); strings.Contains(p, "stays-") || strings.Contains(p, "cannot be copied") || strings.Contains(p, "only on node1") {
 		t.Errorf("what was accepted is a problem still:\n%s", p)
 	}
 	metrics := map[string]float64{}

@@ -28,7 +28,8 @@ func TestLetTokenTakePart(t *testing.T) {
 		t.Error("a crypto officer is offered what he may not do")
 	}
 	carl.post("/slots/rootca/admit", "node", "node2").wants(t, http.StatusForbidden)
-	sofie.get("/").wants(t, http.StatusOK, "node2 has not been admitted to slot rootca yet.")
+	sofie.get("/alerts").wants(t, http.StatusOK, "node2 has not been admitted to slot rootca yet.")
+	sofie.get("/approvals").wants(t, http.StatusOK, "Waiting for you", "Admit node2 Slot rootca")
 	sofie.get("/slots/rootca").wants(t, http.StatusOK, "Admit node2")
 	sofie.follow(sofie.post("/slots/rootca/admit", "node", "node2")).wants(t, http.StatusOK, "node2 has been admitted to slot rootca")
 	if !one.State().Slots["rootca"].Takes("node2") {

@@ -1,59 +1,89 @@
 package webconf
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/internal/overview"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
+// approvalsView is everything that waits for people.
 type approvalsView struct {
-	Now     []approvals.View // approved, and to be done by the person who looks
-	ForMe   []approvals.View // wait for the person who looks
-	Open    []approvals.View // the others that wait
-	Ready   []approvals.View // approved, and to be done by others
-	Stalled []approvals.View // wait in vain
-	Ended   []approvals.View
-	None    bool // no policy asks for any
-
-	Tight []approvals.PolicyView // policies with nobody to spare
+	Mine, Others []waitRow // for the person who looks, and the rest
+	Keys         []waitingKeys
+	Past         listing.List[approvals.View]
+	Tight        []approvals.PolicyView // policies with nobody to spare
 }
 
-// A requestList is one table of the page, with the id of its heading.
-type requestList struct {
+// A waitRow is a request or, without one, another thing that waits.
+type waitRow struct {
+	Request *approvals.View
+	overview.Wait
+}
+
+// A waitList is one table of the page, with the id of its heading.
+type waitList struct {
 	ID   string
-	List []approvals.View
+	List []waitRow
 }
 
-func newRequestList(id string, list []approvals.View) requestList { return requestList{id, list} }
+func newWaitList(id string, list []waitRow) waitList { return waitList{id, list} }
 
-func approvalsPage(c *call) error {
-	v := newApprovalsView(c.m.Approvals.List(c.actor), c.m.Approvals.Policies())
-	return c.show(page{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: v})
+const pastRequests = 20 // on one page
+
+func approvalsPage(c *call) error { return showApprovals(c, nil) }
+
+func showApprovals(c *call, f *form) error {
+	r, err := c.listing(paths.Approvals)
+	if err != nil {
+		return err
+	}
+	v := newApprovalsView(r, c.m.Approvals.List(c.actor), overview.Waits(c.look(), c.actor), c.m.Approvals.Policies())
+	v.Keys = allWaitingKeys(c.look().Waiting, c.may)
+	return c.show(page{Name: "approvals", Title: "Approvals", Nav: paths.Approvals, Live: true, Form: f, Data: v})
 }
 
-func newApprovalsView(list []approvals.View, policies []approvals.PolicyView) approvalsView {
-	v := approvalsView{None: len(policies) == 0, Tight: slices.DeleteFunc(slices.Clone(policies), func(p approvals.PolicyView) bool { return p.Spare() > 0 })}
-	for _, a := range list {
-		switch {
-		case a.State != cluster.ApprovalWaiting:
-			v.Ended = append(v.Ended, a)
-		case a.Stalled != "":
-			v.Stalled = append(v.Stalled, a)
-		case a.Ready() && a.Mine:
-			v.Now = append(v.Now, a)
-		case a.Ready():
-			v.Ready = append(v.Ready, a)
-		case a.MayDecide && !a.Voted:
-			v.ForMe = append(v.ForMe, a)
-		default:
-			v.Open = append(v.Open, a)
+func newApprovalsView(r listing.Request, requests []approvals.View, waits []overview.Wait, policies []approvals.PolicyView) approvalsView {
+	v := approvalsView{Tight: slices.DeleteFunc(slices.Clone(policies), func(p approvals.PolicyView) bool { return p.Spare() > 0 })}
+	add := func(row waitRow, mine bool) {
+		if mine {
+			v.Mine = append(v.Mine, row)
+		} else {
+			v.Others = append(v.Others, row)
 		}
 	}
+	var past []approvals.View
+	for _, a := range requests {
+		if a.State == cluster.ApprovalWaiting {
+			add(waitRow{Request: &a}, a.Mine && a.Ready() || a.MayDecide && !a.Voted && !a.Ready())
+		} else {
+			past = append(past, a)
+		}
+	}
+	for _, w := range waits {
+		add(waitRow{Wait: w}, w.Mine)
+	}
+	slices.SortStableFunc(past, func(a, b approvals.View) int { return byEnd(b, a) })
+	v.Past = listing.New(r, past, pastRequests, pastColumns...)
 	return v
+}
+
+func byEnd(a, b approvals.View) int {
+	return cmp.Or(a.Ended, a.Expires).Compare(cmp.Or(b.Ended, b.Expires))
+}
+
+var pastColumns = []listing.Column[approvals.View]{
+	{Title: "Action", Key: "action", Compare: func(a, b approvals.View) int { return cmp.Compare(PolicyWord(a.Act), PolicyWord(b.Act)) }},
+	{Title: "Object", Key: "object", Compare: func(a, b approvals.View) int { return cmp.Compare(objectName(a.Object), objectName(b.Object)) }},
+	{Title: "Requested by", Class: "extra", Key: "by", Compare: func(a, b approvals.View) int { return cmp.Compare(a.Asker.Name, b.Asker.Name) }},
+	{Title: "Result", Key: "result", Compare: func(a, b approvals.View) int { return cmp.Compare(approvalMark(a).Word, approvalMark(b).Word) }},
+	{Title: "Closed", Class: "extra", Key: "closed", Compare: byEnd},
 }
 
 // approvalMark is how far a request has come.

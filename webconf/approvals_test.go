@@ -61,7 +61,7 @@ func TestApprovals(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	alice.get("/approvals").wants(t, http.StatusOK, "Nothing needs approval")
+	alice.get("/approvals").wants(t, http.StatusOK, "Nothing waits for you")
 	for _, bad := range [][]string{{"act", "app.remove", "needs", "0"}, {"act", "app.remove", "needs", "x"}, {"act", "app.remove", "needs", "-1"}, {"act", "fly", "needs", "1"},
 		{"act", "app.remove", "needs", "5"}, {"act", "app.remove", "needs", "1", "role", "king"}} {
 		if len(bad) == 4 {
@@ -80,7 +80,9 @@ func TestApprovals(t *testing.T) {
 	if again := alice.post("/applications/ejbca/remove", "name", "ejbca"); again.location() != request || !strings.HasPrefix(request, "/approvals/") {
 		t.Errorf("the same again leads to %s, not to %s", again.location(), request)
 	}
-	bob.get("/").wants(t, http.StatusOK, "1 request")
+	if a, b := alice.decisions(), bob.decisions(); a != "0" || b != "1" {
+		t.Errorf("the header counts %s for the requester, and %s for the approver", a, b)
+	}
 	alice.post(request+"/approve", "hash", strings.Repeat("0", 64)).wants(t, http.StatusUnprocessableEntity, "another action")
 	hash := a.State().Approvals[strings.TrimPrefix(request, "/approvals/")].Hash
 	alice.post(request+"/approve", "hash", hash).wants(t, http.StatusForbidden, "somebody else has to approve it")
@@ -132,7 +134,7 @@ func apiApprovalsTest(t *testing.T, a *appliance, s *socket, bob, alice *browser
 	}
 	s.refused(s.send(remove, "/applications/nginx", "", nil), http.StatusConflict, "needs_approval")
 	s.ask(get, "/approvals", nil, http.StatusOK, &list)
-	bob.follow(bob.approves("/approvals/"+list[0].ID)).wants(t, http.StatusOK, "Waiting: 1 of 2", "the request came from a node’s console")
+	bob.follow(bob.approves("/approvals/"+list[0].ID)).wants(t, http.StatusOK, "Waiting: 1 of 2", "Requests from the command line need one more")
 	alice.follow(alice.approves("/approvals/"+list[0].ID)).wants(t, http.StatusOK, "Done")
 	if _, ok := a.State().Apps["nginx"]; ok {
 		t.Error("what a console asked for was not done with the approval")
@@ -234,24 +236,20 @@ func TestApprovedIsDone(t *testing.T) {
 	}
 	before := slot().CodeSince
 	request := alice.post("/slots/CA/rotate").location()
-	alice.get("/").wants(t, http.StatusOK, "1 request is waiting for approval")
+	alice.get("/approvals").wants(t, http.StatusOK, "Nothing waits for you", "Waiting for others", "Waiting: 0 of 1")
 	bob.follow(bob.approves(request)).wants(t, http.StatusOK, "alice can run it once")
-	for _, b := range []*browser{alice, bob} {
-		if r := b.get("/"); strings.Contains(r.text(), "waits for approval") {
-			t.Errorf("what is approved still waits: %s", r.text())
-		}
-	}
-	alice.get("/").wants(t, http.StatusOK, "Your request is approved: Replace generated code now, CA.", "You can run it once", "1 request")
-	alice.get("/approvals").wants(t, http.StatusOK, "Approved: ready to run")
-	if r := bob.get("/"); strings.Contains(r.text(), "You can run it once") || strings.Contains(r.text(), "1 request") {
-		t.Errorf("another person is told to do it: %s", r.text())
+	alice.get("/approvals").wants(t, http.StatusOK, "Waiting for you", "Replace generated code now CA", "Approved: ready to run")
+	bob.get("/approvals").wants(t, http.StatusOK, "Nothing waits for you", "Approved, not run yet")
+	if a, b := alice.decisions(), bob.decisions(); a != "1" || b != "0" {
+		t.Errorf("the header counts %s for the requester, and %s for the approver", a, b)
 	}
 	alice.follow(alice.submits(request, "now")).wants(t, http.StatusOK, "The code of slot CA has been replaced on node1")
 	if !slot().CodeSince.After(before) {
 		t.Error("the code is the one from before")
 	}
 	alice.get(request).wants(t, http.StatusOK, "Done")
-	if r := alice.get("/"); strings.Contains(r.text(), "You can run it once") {
+	alice.get("/approvals?sort=-closed").wants(t, http.StatusOK, "Nothing waits for you", "Past requests")
+	if alice.decisions() != "0" {
 		t.Error("what is done is still to be done")
 	}
 

@@ -1,9 +1,11 @@
 package webconf
 
 import (
+	"net/url"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/overview"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -21,6 +23,11 @@ type attention struct {
 
 func attentionOf(v *situation.Situation, alerts []situation.Alert, actor cluster.Actor) attention {
 	a := attention{Decisions: approvals.WaitFor(v.State, actor, v.Now)}
+	for _, w := range overview.Waits(v, actor) {
+		if w.Mine {
+			a.Decisions++
+		}
+	}
 	if a.Alerts = len(counted(alerts)); a.Alerts > 0 {
 		a.AlertTone = alerts[0].Severity
 	}
@@ -36,6 +43,21 @@ func counted(alerts []situation.Alert) []situation.Alert {
 		return alerts[:i]
 	}
 	return alerts
+}
+
+// alerts have no links to pages that the person may not open.
+func (c *call) alerts() []situation.Alert {
+	list := c.look().Alerts()
+	for _, a := range list {
+		for _, problems := range [][]situation.Problem{a.Causes, a.Effects} {
+			for i, p := range problems {
+				if link, err := url.Parse(p.Path); err != nil || !c.may(c.srv.routeOf(get, link.EscapedPath()).permission, cluster.AnySlot) {
+					problems[i].Path = ""
+				}
+			}
+		}
+	}
+	return list
 }
 
 type alertsView struct {
@@ -59,12 +81,12 @@ func newProblemList(list []situation.Problem) problemList {
 }
 
 func alertsPage(c *call) error {
-	return c.show(page{Name: "alerts", Title: "Alerts", Nav: paths.Alerts, Live: true, Data: newAlertsView(c.look())})
+	return c.show(page{Name: "alerts", Title: "Alerts", Nav: paths.Alerts, Live: true, Data: newAlertsView(c.look(), c.alerts())})
 }
 
-func newAlertsView(v *situation.Situation) alertsView {
+func newAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView {
 	view := alertsView{Unheard: v.Unheard()}
-	for _, a := range v.Alerts() {
+	for _, a := range alerts {
 		if a.Note() {
 			view.Notes = append(view.Notes, newAlertView(a))
 		} else {

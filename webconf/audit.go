@@ -43,7 +43,7 @@ func objectName(object string) string {
 	if !found {
 		return object
 	}
-	if noun == "package" || noun == "cluster" {
+	if noun == "package" || noun == "cluster" || noun == "drill" {
 		return name[:min(len(name), 8)]
 	}
 	return name

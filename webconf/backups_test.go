@@ -101,7 +101,7 @@ func TestBackupsByPages(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.CryptoOfficer})
-	b.get("/").wants(t, http.StatusOK, "There are no backups of this cluster")
+	b.get("/alerts").wants(t, http.StatusOK, "There are no backups of this cluster")
 	b.get("/backups").wants(t, http.StatusOK, "Create recovery code")
 
 	shown := b.post("/backups/code")
@@ -146,7 +146,7 @@ func TestBackupsByPages(t *testing.T) {
 	}
 	fresh.Member = m
 	b = fresh.loggedIn(t)
-	b.get("/").wants(t, http.StatusOK, "disabled since the cluster was restored: bob")
+	b.get("/alerts").wants(t, http.StatusOK, "disabled since the cluster was restored: bob")
 	b.post("/backups/accounts").wants(t, http.StatusUnprocessableEntity, "Select at least one")
 	b.follow(b.post("/backups/accounts", "account", "bob")).wants(t, http.StatusOK, "bob enabled", "No account is disabled")
 	b.get("/audit").wants(t, http.StatusOK, "Cluster restored from a backup")

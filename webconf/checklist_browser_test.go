@@ -176,7 +176,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.sees(item("keys"), "web (slot TLS): It is in the uploaded backup", "ca-2026 (slot Root): It is not in the uploaded backup. Open keyferry-ca-prod-node1-")
 	v.inspect("checklist")
 	v.press("#menu", "Overview")
-	v.sees("main", "Needs attention now", "The restore is not finished")
+	v.sees("main", "are not all restored yet", "The restore is not finished")
 	v.press("main", "Open checklist")
 
 	var approvers []*browser
@@ -213,7 +213,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.finishChecklist(a)
 	v.inspect("checklist-finished")
 	v.press("#menu", "Overview")
-	if status := v.text("main"); strings.Contains(status, "restore is not finished") || strings.Contains(status, "Needs attention now") {
+	if status := v.text("main"); strings.Contains(status, "restore is not finished") || strings.Contains(status, "Urgent:") {
 		t.Errorf("after the checklist: %s", status)
 	}
 

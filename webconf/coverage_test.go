@@ -212,7 +212,7 @@ func TestAloneProblems(t *testing.T) {
 		v.Coverage[i].Holders, v.Coverage[i].Alone = []string{"node1"}, true
 	}
 	list := v.Problems()
-	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Text != "Only node1 holds 5 keys." || !strings.HasPrefix(list[0].Remedy, "key-001, key-002, key-003 and 2 more.") || list[0].Path != "/coverage?node=node1&show=alone" {
+	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Text != "5 keys exist only on node1." || !strings.HasPrefix(list[0].Remedy, "key-001, key-002, key-003 and 2 more.") || list[0].Path != "/coverage?node=node1&show=alone" {
 		t.Errorf("%+v", list)
 	}
 	v.Coverage[4].Holders = []string{"node2"}

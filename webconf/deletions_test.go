@@ -82,7 +82,7 @@ func TestDeletionByPages(t *testing.T) {
 	}
 
 	remove()
-	b.get("/").wants(t, http.StatusOK, "1 key in slot Zones was deleted on one node. The other nodes will delete them, too")
+	b.get("/alerts").wants(t, http.StatusOK, "1 key in slot Zones was deleted on one node. The other nodes will delete them, too")
 	b.get(paths.Key("Zones", old)).wants(t, http.StatusOK, "deleted on node1", "Keep key")
 	b.get("/coverage").wants(t, http.StatusOK, "deleted in")
 	waits := b.get(paths.Waiting)

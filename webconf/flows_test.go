@@ -58,7 +58,7 @@ func TestFirstStart(t *testing.T) {
 			t.Errorf("%+v: secrets are shown again, or the name is not", c)
 		}
 	}
-	b.follow(b.post("/setup", "code", strings.ToLower(code), "name", "alice", "password", testPassword, "again", testPassword)).wants(t, http.StatusOK, "Status of node1", "alice")
+	b.follow(b.post("/setup", "code", strings.ToLower(code), "name", "alice", "password", testPassword, "again", testPassword)).wants(t, http.StatusOK, "Next steps", "alice")
 	if r := b.get("/setup"); r.status != http.StatusSeeOther || r.location() != "/login" {
 		t.Errorf("setup is still there: %d", r.status)
 	}
@@ -107,7 +107,7 @@ func TestSlotForms(t *testing.T) {
 	b.post(slot+"/code", "old", testCode, "new", "another code", "again", "").wants(t, http.StatusUnprocessableEntity, "The two entries of the new code differ.")
 	b.follow(b.post(slot+"/code", "old", testCode, "new", "another code", "again", "another code")).wants(t, http.StatusOK, "The code of slot CA has been changed on node1.")
 	b.follow(b.post(slot+"/deactivate")).wants(t, http.StatusOK, "Activate", "Closed")
-	b.get("/").wants(t, http.StatusOK, "Nothing is wrong", "Slot CA is closed on node1.", "Somebody has deactivated it")
+	b.get("/alerts").wants(t, http.StatusOK, "No alerts", "Slot CA is closed on node1.", "Somebody has deactivated it")
 	b.post(slot+"/activate", "code", testCode).wants(t, http.StatusUnprocessableEntity, "is wrong; it was tried once")
 	b.post(slot+"/activate", "code", "").wants(t, http.StatusUnprocessableEntity, "Enter the authentication code of slot")
 	b.follow(b.post(slot+"/activate", "code", "another code")).wants(t, http.StatusOK, "Slot CA is active on node1.")
@@ -206,9 +206,9 @@ func TestExchangeByPages(t *testing.T) {
 	eventually(t, "node1 has the receipt", func() bool { return strings.Contains(one.get(path).text(), "1 of 1 imported") })
 	one.get(path).wants(t, http.StatusOK, "each key verified by test signature", "signature verified")
 	two.get(path).wants(t, http.StatusOK, "nothing to import, 2 already there", "Imported here")
-	eventually(t, "the status page warns only of backups", func() bool {
-		page := one.get("/").body
-		return strings.Count(page, "banner warn") == 1 && strings.Contains(page, "There are no backups") && !strings.Contains(page, "banner bad")
+	eventually(t, "the only alert is about backups", func() bool {
+		page := one.get("/").text()
+		return strings.Contains(page, "Alerts 1 ") && strings.Contains(page, "Warning: There are no backups")
 	})
 	one.get("/coverage").wants(t, http.StatusOK, "All 2 keys are on every node.", "Any one node can fail without losing a key.")
 	csv := one.get("/coverage.csv?slot=CA")
@@ -355,7 +355,7 @@ func TestApplicationForms(t *testing.T) {
 	b.follow(b.post("/applications/new/restart")).wants(t, http.StatusOK, "Application new has been restarted on node1.", "Restarted")
 	b.follow(b.post("/applications/new", "kind", "command", "target", "restart-broken", "slots", "CA", "nodes", "node1")).wants(t, http.StatusOK, "has been saved")
 	b.post("/applications/new/restart").wants(t, http.StatusUnprocessableEntity, "was not restarted: exit status 3: the program is not installed", "CA", "Keyferry tries again in", "attempt 1 of 4")
-	b.get("/").wants(t, http.StatusOK, "Application new was not restarted on node1")
+	b.get("/alerts").wants(t, http.StatusOK, "Application new was not restarted on node1")
 	for _, c := range []struct{ says, kind, delivery, owner, mode, after string }{
 		{"must be one of 0400, 0440", "none", "file", "", "0444", "new"},
 		{"use a user or group name", "none", "file", "no one", "0400", "new"},

@@ -68,9 +68,12 @@ func (c *call) frame(p page) frame {
 }
 
 // surround fills in what a person who may view the cluster sees around a page.
-func (f *frame) surround(v *situation.Situation, _ page, counterpart string) {
+func (f *frame) surround(v *situation.Situation, p page, counterpart string) {
 	alerts := v.Alerts()
 	f.state, f.Menu = v.State, menu
 	f.attention = attentionOf(v, alerts, cluster.Actor{Kind: cluster.ByAccount, Name: f.Account})
+	if p.Name == "overview" || p.Name == "alerts" { // they list it
+		f.Stale = nil
+	}
 	f.Nodes = nodeLinks(v, v.NodeMarks(alerts), f.On, counterpart)
 }

@@ -60,7 +60,7 @@ func TestCertificateProblems(t *testing.T) {
 	}
 	say()
 	want := []string{"bad The certificate of key tls in slot CA expired 60 min ago. /coverage/CA/0a/certificate", "warn The certificate of key root in slot CA expires in 9 days. /coverage/CA/0b/certificate",
-		"info Key one has no certificate yet. /coverage/CA/0c/certificate", "info 7 keys have no certificate yet: k0, k1, k2, k3, k4 and 2 more. /slots"}
+		"info Key one has no certificate yet. /coverage/CA/0c/certificate", "info 7 keys have no certificate yet: k0, k1, k2, k3, k4 and 2 more. /keys"}
 	if !slices.Equal(said, want) {
 		t.Errorf("said\n%s", strings.Join(said, "\n"))
 	}
@@ -81,11 +81,11 @@ func TestKeyFromThePage(t *testing.T) {
 	root := made.location()
 	b.follow(made).wants(t, http.StatusOK, "The key =Wurzel &#34;Süd&#34;, 1 was created on node1.", "Complete this")
 	b.get("/slots/CA").wants(t, http.StatusOK, "Complete this")
-	b.get("/").wants(t, http.StatusOK, "has no certificate yet")
+	b.get("/alerts").wants(t, http.StatusOK, "has no certificate yet")
 	b.post(root, "use", "ca", "signer", "self", "common_name", strings.Repeat("x", 300)).wants(t, http.StatusUnprocessableEntity, "300 characters; certificates allow 64")
 	b.follow(b.post(root, "use", "ca", "signer", "self", "common_name", "Root CA")).wants(t, http.StatusOK, "The certificate was created.", "itself (self-signed)")
 	b.post(root, "use", "ca", "signer", "self", "common_name", "Root CA").wants(t, http.StatusConflict, "the key already has a certificate", "Current certificate")
-	if text := b.get("/").text(); strings.Contains(text, "has no certificate yet") {
+	if text := b.get("/alerts").text(); strings.Contains(text, "has no certificate yet") {
 		t.Errorf("the status page still asks for a certificate: %s", text)
 	}
 

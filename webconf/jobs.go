@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -14,24 +15,28 @@ import (
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
-type jobsView struct {
-	Jobs []acts.Job
-	More int
-}
-
 func jobsPage(c *call) error {
+	r, err := c.listing("/jobs")
+	if err != nil {
+		return err
+	}
 	list, err := c.m.Jobs.List()
 	if err != nil {
 		return err
 	}
-	v := jobsView{Jobs: list[:min(len(list), mostJobs)], More: max(0, len(list)-mostJobs)}
-	p := page{Name: "jobs", Title: "Jobs", Nav: "/jobs", Data: v}
-	for _, j := range list {
-		if j.State == acts.JobRunning {
-			p.Refresh = 3
-		}
+	p := page{Name: "jobs", Title: "Jobs on " + c.m.Name(), Nav: "/jobs", Live: true, Data: listing.New(r, list, mostJobs, jobColumns...)}
+	if slices.ContainsFunc(list, func(j acts.Job) bool { return j.State == acts.JobRunning }) {
+		p.Refresh = 3
 	}
 	return c.show(p)
+}
+
+var jobColumns = []listing.Column[acts.Job]{
+	{Title: "Job", Key: "job", Compare: func(a, b acts.Job) int { return cmp.Compare(words.JobWord(a.Work()), words.JobWord(b.Work())) }},
+	{Title: "Object", Key: "object", Compare: func(a, b acts.Job) int { return cmp.Compare(objectName(a.Object), objectName(b.Object)) }},
+	{Title: "State", Key: "state", Compare: func(a, b acts.Job) int { return cmp.Compare(a.State, b.State) }},
+	{Title: "Started", Class: "extra", Key: "started", Compare: func(a, b acts.Job) int { return a.Began.Compare(b.Began) }},
+	{Title: "Started by", Class: "extra", Key: "by", Compare: func(a, b acts.Job) int { return cmp.Compare(a.Actor.Name, b.Actor.Name) }},
 }
 
 // job is a job as it is now or, with a wait, once it has ended.
@@ -53,7 +58,7 @@ func jobPage(c *call) error {
 	}
 	p := page{Name: "job", Title: words.JobWord(j.Work()), Nav: "/jobs", Data: newJobView(j, staged)}
 	if j.State == acts.JobRunning {
-		p.Refresh = 1
+		p.Refresh, p.Live = 1, true
 	}
 	return c.show(p)
 }
@@ -86,12 +91,4 @@ func newJobView(j acts.Job, staged *coverage.Staged) jobView {
 	v.Total = len(keys)
 	v.Keys, v.MoreKeys = keys[:min(len(keys), mostJobKeys)], max(0, len(keys)-mostJobKeys)
 	return v
-}
-
-// Percent is how far the job is, for people; 0 when that is not known.
-func (v jobView) Percent() int {
-	if v.Job.Total == 0 {
-		return 0
-	}
-	return 100 * v.Job.Done / v.Job.Total
 }

@@ -78,7 +78,7 @@ func TestRegisterModule(t *testing.T) {
 		t.Errorf("the slot of a disabled module: %+v, %v", s, err)
 	}
 	b.get("/hsm").wants(t, http.StatusOK, "0 of 1 slot connected", "(Rack 3)", "Enable the module")
-	b.get("/").wants(t, http.StatusOK, "Slot CA is not working on node1", "an administrator has disabled it")
+	b.get("/alerts").wants(t, http.StatusOK, "Slot CA is not working on node1", "an administrator has disabled it")
 	open := func(m *node.Member) {
 		t.Helper()
 		eventually(t, "the slot is open", func() bool { return slices.Contains(m.Slots.Active(), "CA") })

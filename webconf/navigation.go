@@ -24,7 +24,7 @@ type tab struct {
 // menu is the navigation.
 var menu = []section{
 	{"Overview", "status", []tab{
-		{"Overview", "/", "status", "console", cluster.MayView},
+		{"Overview", "/", "overview", "console", cluster.MayView},
 	}},
 	{"Keys", "key", []tab{
 		{"Coverage", "/coverage", "coverage", "key-coverage", cluster.MayView},

@@ -47,7 +47,7 @@ func TestLostMajority(t *testing.T) {
 	const sentence = "FORCE NODE1 TO RULE WITHOUT NODE2"
 	b.get("/cluster").wants(t, http.StatusOK, "Show remaining nodes")
 	b.get("/hsm?refresh").wants(t, http.StatusOK, "module softhsm on node2", "Node offline", "Last reported", "Check that the node is running")
-	b.get("/").wants(t, http.StatusOK, "one node can be forced to continue without them")
+	b.get("/alerts").wants(t, http.StatusOK, "one node can be forced to continue without them")
 	b.get("/cluster/recover").wants(t, http.StatusOK, "No majority", sentence, "continues alone")
 	b.post("/cluster/recover", "sentence", "force node1 to rule without node2").wants(t, http.StatusUnprocessableEntity, "exactly as shown")
 	b.follow(b.post("/cluster/recover/agree")).wants(t, http.StatusOK, "0 of 1") // who forces the node does not count

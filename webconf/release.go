@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/overview"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -17,38 +18,43 @@ import (
 
 // Keys that do not travel before a person has said so.
 
-type waitingView struct {
-	Slots []waitingSlot
-}
-
-// A waitingSlot is what waits in one slot.
-type waitingSlot struct {
-	Slot     string
-	Mode     string
-	Releases waitingKeys
-	Removed  waitingKeys
-	Deleted  waitingKeys // by a program on one node, and others are about to follow
-}
-
-// waitingKeys are keys of one slot that wait for the same word of a person.
+// waitingKeys are keys of one slot that wait for the same decision.
 type waitingKeys struct {
 	Slot  string
 	Keys  []keysync.WaitingKey // that are listed
 	All   int                  // there are
 	Nodes []string             // that lack some of them
 	Seen  string               // names all of them, for a button that is about all
+
+	Do                string // release, restore or keep
+	ID, Title, Effect string
+	Head              tableHead
+	May, MayDelete    bool
 }
 
-// A waitingForm is the form about some of them, for who may decide.
-type waitingForm struct {
-	waitingKeys
-	Do  string // release, restore or keep
-	May bool
-}
-
-func newWaitingForm(p page, w waitingKeys, do string) (waitingForm, error) {
-	may, err := p.May(string(cluster.MaySynchronize), w.Slot)
-	return waitingForm{w, do, may}, err
+func allWaitingKeys(waiting []keysync.Waiting, may func(cluster.Permission, string) bool) (list []waitingKeys) {
+	for _, slot := range waiting {
+		add := func(keys []keysync.WaitingKey, do, title, where, next, effect string) {
+			if len(keys) == 0 {
+				return
+			}
+			w := newWaitingKeys(slot.Slot, keys)
+			w.Do, w.ID, w.Title, w.Effect = do, overview.KeysAnchor(do, slot.Slot), title, effect
+			w.May, w.MayDelete = may(cluster.MaySynchronize, slot.Slot), may(cluster.MayManageKeys, slot.Slot)
+			if w.Head = columns(w.ID+"-h", "Select|pick", "Key", "Fingerprint|extra", where, next); !w.May {
+				w.Head.Headings = w.Head.Headings[1:]
+			}
+			list = append(list, w)
+		}
+		restored := "A restored key is copied back automatically."
+		if slot.Mode == cluster.ByHand {
+			restored = "The next package file can copy a restored key back."
+		}
+		add(slot.Deletions, "keep", "Deleted on one node", "Deleted on", "What happens next", "Keys that you keep can be copied back to the node where they were deleted.")
+		add(slot.Releases, "release", "Awaiting release", "For", "From", "")
+		add(slot.Removed, "restore", "Removed on a node", "Removed on", "Other nodes", restored+" To destroy a key everywhere, open its page.")
+	}
+	return list
 }
 
 // More counts those that are not listed.
@@ -57,7 +63,7 @@ func (w waitingKeys) More() int { return w.All - len(w.Keys) }
 func newWaitingKeys(slot string, keys []keysync.WaitingKey) waitingKeys {
 	w := waitingKeys{Slot: slot, Keys: keys[:min(len(keys), plannedRows)], All: len(keys)}
 	h := sha256.New()
-	fmt.Fprintf(h, "%q\n", slot) // a key may wait in two slots, and the page names its parts by this
+	fmt.Fprintf(h, "%q\n", slot)
 	for _, k := range keys {
 		fmt.Fprintf(h, "%s %s\n", k.Key.Fingerprint, strings.Join(k.Nodes, " "))
 		for _, n := range k.Nodes {
@@ -69,20 +75,6 @@ func newWaitingKeys(slot string, keys []keysync.WaitingKey) waitingKeys {
 	slices.Sort(w.Nodes)
 	w.Seen = hex.EncodeToString(h.Sum(nil)[:16])
 	return w
-}
-
-func waitingPage(c *call) error { return showWaiting(c, nil) }
-
-func showWaiting(c *call, f *form) error {
-	return c.show(page{Name: "waiting", Title: "Keys awaiting a decision", Nav: "/sync", Form: f, Data: newWaitingView(c.m.Sync.Waiting())})
-}
-
-func newWaitingView(list []keysync.Waiting) waitingView {
-	var v waitingView
-	for _, w := range list {
-		v.Slots = append(v.Slots, waitingSlot{w.Slot, w.Mode, newWaitingKeys(w.Slot, w.Releases), newWaitingKeys(w.Slot, w.Removed), newWaitingKeys(w.Slot, w.Deletions)})
-	}
-	return v
 }
 
 func releaseKeys(c *call) error {
@@ -142,13 +134,13 @@ func decideWaiting(c *call, name string, of func(keysync.Waiting) []keysync.Wait
 		f.fail("", "Select at least one node.")
 	}
 	if !f.ok() {
-		return showWaiting(c, f)
+		return showApprovals(c, f)
 	}
 	d, err := do(c.Request().Context(), c.actor, choice)
 	if err != nil {
-		return c.again(f, "", err, showWaiting)
+		return c.again(f, "", err, showApprovals)
 	}
-	return c.done(paths.Waiting, done(d))
+	return c.done(paths.Approvals, done(d))
 }
 
 func waitingIn(list []keysync.Waiting, slot string, of func(keysync.Waiting) []keysync.WaitingKey) waitingKeys {

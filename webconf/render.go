@@ -35,9 +35,9 @@ func functions(files *static) template.FuncMap {
 		"levelWord": levelWord, "protectorWord": protectorWord, "guestWords": guestWords,
 		"alertMark": alertMark, "objectName": objectName, "objectNoun": objectNoun, "objectWords": objectWords,
 
-		"policyWord": PolicyWord, "approvalMark": approvalMark, "requests": newRequestList,
+		"policyWord": PolicyWord, "approvalMark": approvalMark, "waitList": newWaitList,
 		"drillMark": drillMark, "backedUpMark": words.BackedUpMark, "backupAdvice": words.BackupAdvice, "backupCause": words.BackupCause, "drilledMark": drilledMark, "sees": sees, "sameToken": func(nodes []string) string { return words.Stopped(coverage.SameTokenWords(nodes)) },
-		"travel": newTravelChoice, "waitingForm": newWaitingForm,
+		"travel": newTravelChoice,
 	}
 	maps.Copy(all, words.Functions)
 	maps.Copy(all, paths.Functions)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/auditlog"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/internal/overview"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
@@ -94,8 +96,8 @@ func failed(name, text string) *form {
 
 func plainPages(v *situation.Situation, text string) []page {
 	list := []page{
-		{Name: "status", Title: "Status", Nav: "/", Data: newStatusView(v)},
-		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: newAlertsView(v)},
+		{Name: "overview", Title: "Overview", Nav: "/", Data: newOverviewView(v, v.Alerts())},
+		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: newAlertsView(v, v.Alerts())},
 		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 2)},
 		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text}, 1)},
 		keylessPage(v, text, 2),
@@ -216,8 +218,8 @@ func approvalPages(v *situation.Situation, text string) []page {
 	}
 	policies := []approvals.PolicyView{{Policy: cluster.Policy{Act: "sync.build", Needs: 2, Role: cluster.SecurityOfficer, Set: v.Now, By: "account/" + text}, Could: 3}, {Policy: cluster.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
 	list := []page{
-		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: newApprovalsView(nil, nil)},
-		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: newApprovalsView(all, policies)},
+		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: newApprovalsView(listing.Request{}, nil, nil, nil)},
+		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: newApprovalsView(listing.Request{}, all, overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}), policies)},
 		{Name: "policies", Title: "Policies", Nav: "/approvals", Form: newForm("policy", nil), Data: newPoliciesView(nil, newForm("policy", nil))},
 		{Name: "policies", Title: "Policies", Nav: "/approvals", Form: failed("policy", text), Data: newPoliciesView(policies, failed("policy", text))},
 		{Name: "person", Title: "Account", Nav: "/people", Data: personView{Password: "secret", For: text, Approval: "abc", Waits: text}},
@@ -250,7 +252,7 @@ func jobPages(v *situation.Situation, text string) []page {
 		{ID: "g", Kind: "activate", Object: "cluster/" + text, Actor: actor, State: acts.JobRunning, Began: v.Now, Done: 1, Total: 5},
 		{ID: "e", Kind: text, Object: text, Actor: actor, State: acts.JobDone, Began: v.Now, Report: &acts.ImportReport{Package: "p"}},
 	}
-	list := []page{{Name: "jobs", Title: "Jobs", Nav: "/jobs", Data: jobsView{}}, {Name: "jobs", Title: "Jobs", Nav: "/jobs", Refresh: 3, Data: jobsView{jobs, 7}}}
+	list := []page{{Name: "jobs", Title: "Jobs", Nav: "/jobs", Data: listing.New(listing.Request{}, nil, 5, jobColumns...)}, {Name: "jobs", Title: "Jobs", Nav: "/jobs", Refresh: 3, Data: listing.New(listing.Request{}, jobs, 5, jobColumns...)}}
 	for _, j := range jobs {
 		list = append(list, page{Name: "job", Title: "Job", Nav: "/jobs", Data: newJobView(j, staged)}, page{Name: "job", Title: "Job", Nav: "/jobs", Data: newJobView(j, nil)})
 	}

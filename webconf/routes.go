@@ -81,7 +81,7 @@ func loginRoutes() []route {
 // slotRoutes is the node with its HSM, its slots, and who opens them.
 func slotRoutes() []route {
 	return []route{
-		{get, "/", cluster.MayView, statusPage, none},
+		{get, "/", cluster.MayView, overviewPage, none},
 		{get, paths.Alerts, cluster.MayView, alertsPage, none},
 		{get, "/hsm", cluster.MayView, hsmPage, none},
 		{post, "/hsm/reload", cluster.MayManageSlots, reloadModule, small},
@@ -173,7 +173,7 @@ func keyRoutes() []route {
 		{get, "/sync", cluster.MayView, syncPage, none},
 		{get, "/sync/packages", cluster.MayView, packagesPage, none},
 		{get, "/sync/packages.csv", cluster.MayView, packagesCSV, none},
-		{get, paths.Waiting, cluster.MayView, waitingPage, none},
+		{get, paths.Waiting, cluster.MayView, approvalsPage, none},
 		{post, "/sync/release", cluster.MaySynchronize, releaseKeys, chosen},
 		{post, "/sync/restore", cluster.MaySynchronize, restoreKeys, chosen},
 		{post, "/sync/keep", cluster.MaySynchronize, keepKeys, chosen},

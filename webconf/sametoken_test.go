@@ -50,7 +50,7 @@ func TestOneToken(t *testing.T) {
 		says []string
 	}{
 		{page{Name: "coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 1)}, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell.", "one copy on node1 and node2",
-			"Only the token that node1 and node2 see holds 2 keys.", "Copy them to a node with another HSM"}},
+			"2 keys exist only on the token that node1 and node2 see.", "Copy them to a node with another HSM"}},
 		{page{Name: "key", Nav: "/coverage", Data: newKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
 		{page{Name: "key", Nav: "/coverage", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
 		{conflict, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. Once removed, it cannot be restored from a stored backup or from escrow.", "<b>node2 sees the same token</b>, so the key is also removed there.", "so the key is also renamed there"}},

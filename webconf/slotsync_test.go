@@ -58,7 +58,8 @@ func waitingPages(v *situation.Situation, text string) []page {
 	var list []page
 	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, cluster.OnApproval, text, 5, v.Now), waitingOf("b", cluster.ByHand, text, 1, v.Now)}, {waitingOf("c", cluster.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
 		for _, f := range []*form{nil, failed("release", text)} {
-			list = append(list, page{Name: "waiting", Title: "Keys awaiting a decision", Nav: "/sync", Form: f, Data: newWaitingView(l)})
+			keys := allWaitingKeys(l, func(cluster.Permission, string) bool { return f == nil })
+			list = append(list, page{Name: "approvals", Title: "Approvals", Nav: "/approvals", Form: f, Data: approvalsView{Keys: keys}})
 		}
 	}
 	return list
@@ -246,7 +247,8 @@ func TestPolicyByPages(t *testing.T) {
 
 	waits := b.get("/sync/waiting")
 	waits.wants(t, http.StatusOK, "Awaiting release: slot CA")
-	b.get("/").wants(t, http.StatusOK, "1 key in slot CA is waiting to be released")
+	b.get("/alerts").wants(t, http.StatusOK, "1 key in slot CA is waiting to be released", "after a crypto officer has released")
+	b.get("/approvals").wants(t, http.StatusOK, "Waiting for you", "Release 1 key", "Release selected key")
 	seen := regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(waits.body)[1]
 	b.post("/sync/release", "slot", "CA").wants(t, http.StatusUnprocessableEntity, "Select at least one key")
 	b.post("/sync/release", "slot", "CA", "key", "nothing").wants(t, http.StatusUnprocessableEntity, "no key &#34;nothing&#34; waits")
@@ -256,6 +258,9 @@ func TestPolicyByPages(t *testing.T) {
 	a.slot(t, "other", cluster.Generated)
 	other := a.colleague(t, "olga", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"other"}})
 	other.get("/sync/waiting").wants(t, http.StatusOK, "A crypto officer of this slot can decide")
+	if mine, theirs := b.decisions(), other.decisions(); mine != "1" || theirs != "0" {
+		t.Errorf("the header counts %s for an officer of the slot, and %s for another", mine, theirs)
+	}
 	other.post("/sync/release", "slot", "CA", "key", "ca").wants(t, http.StatusForbidden)
 	other.post(path, with("set", "sync", "automatic")...).wants(t, http.StatusForbidden)
 
@@ -269,5 +274,5 @@ func TestPolicyByPages(t *testing.T) {
 	b.follow(asked).wants(t, http.StatusOK, "1 key for node2")
 	otto.follow(otto.approves(asked.location())).wants(t, http.StatusOK)
 	eventually(t, "the released key is on node2", func() bool { return len(a.State().Keys["CA"]["node2"].Keys) == 1 })
-	eventually(t, "nothing waits", func() bool { return strings.Contains(b.get("/sync/waiting").body, "No key needs a decision") })
+	eventually(t, "nothing waits", func() bool { return strings.Contains(b.get("/approvals").body, "Nothing waits for you") })
 }

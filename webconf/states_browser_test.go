@@ -98,7 +98,7 @@ func statesToSee(t *testing.T) (states []drawnState) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	templates := []string{"account", "application", "backups", "cards", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destination", "destroy", "destroyed", "gone", "key", "keys-replace", "login", "newkey", "newpackage", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "signing", "slot", "slotsync", "start", "sync", "thefts", "waiting"}
+	templates := []string{"account", "alerts", "approvals", "overview", "application", "backups", "cards", "certify", "closed", "cluster", "conflict", "coverage", "custodians", "destination", "destroy", "destroyed", "gone", "key", "keys-replace", "login", "newkey", "newpackage", "newslot", "package", "packages", "policies", "recover", "recoverycode", "removed", "restore", "settings", "signing", "slot", "slotsync", "start", "sync", "thefts"}
 	for _, p := range everyPage("degraded") {
 		if !slices.Contains(templates, p.Name) {
 			continue
@@ -125,11 +125,10 @@ func statesToSee(t *testing.T) (states []drawnState) {
 		if d, ok := p.Data.(keyView); ok {
 			name += map[bool]string{true: "-stuck"}[d.Key.Stuck()] + map[bool]string{true: "-accepted"}[d.Key.Accepted != nil]
 		}
-		if d, ok := p.Data.(waitingView); ok && len(d.Slots) > 0 {
-			name += "-some"
-			if d.Slots[0].Deleted.All > 0 {
-				name += "-deleted"
-			}
+		if d, ok := p.Data.(approvalsView); ok && len(d.Keys) > 0 {
+			name += "-" + d.Keys[0].Do
+		} else if ok && len(d.Mine) > 0 {
+			name += "-requests"
 		}
 		if d, ok := p.Data.(conflictView); ok {
 			name += d.state()

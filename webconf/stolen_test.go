@@ -80,7 +80,7 @@ func TestStolenNode(t *testing.T) {
 	if r, ok := a.State().Stolen[key]; !ok || r.Held != 2 {
 		t.Fatalf("remembered: %+v", a.State().Stolen)
 	}
-	alice.get("/").wants(t, http.StatusOK, "2 keys of node3, which was declared stolen, may be compromised")
+	alice.get("/alerts").wants(t, http.StatusOK, "2 keys of node3, which was declared stolen, may be compromised")
 	if csv := alice.get("/cluster/stolen.csv"); csv.status != http.StatusOK || strings.Count(csv.body, "node3,") != 2 || !strings.Contains(csv.body, "ca-2") {
 		t.Errorf("csv: %d %s", csv.status, csv.body)
 	}
@@ -101,7 +101,7 @@ func TestStolenNode(t *testing.T) {
 	if r := a.State().Stolen[key]; r.Open() != 0 {
 		t.Errorf("%d keys are open", r.Open())
 	}
-	if strings.Contains(alice.get("/").text(), "may be compromised") {
+	if strings.Contains(alice.get("/alerts").text(), "may be compromised") {
 		t.Error("the problem stays")
 	}
 }

@@ -153,7 +153,7 @@ func (b *tab) login(webconf string, a demo.ReadyAdmin) {
 	b.fill("name", a.User)
 	b.fill("password", a.Password)
 	b.click("Log in")
-	b.see("Status")
+	b.see("Overview")
 }
 
 // downloaded waits for the one file that the browser downloads.
@@ -185,7 +185,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.menu("Key coverage")
 	b.see(demo.StoryLabel)
 	b.see("missing on some nodes")
-	b.see("Only node1 holds")
+	b.see("only on node1")
 	b.screenshot("story-3-coverage")
 
 	b.visit(d.Nodes[0].WebConf + "/sync?slot=" + url.QueryEscape(d.Slots[0].Label))

@@ -35,6 +35,9 @@ func Destroy(slot, fingerprint string) string { return Key(slot, fingerprint) + 
 
 const Alerts = "/alerts"
 
+const Approvals = "/approvals"
+
+// Waiting is the former address of the keys on the page of approvals.
 const Waiting = "/sync/waiting"
 
 const Notifications = "/notifications"

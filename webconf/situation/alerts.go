@@ -247,19 +247,10 @@ func (c causes) notDestroying() []suspect {
 }
 
 func (c causes) notCopied() []suspect {
-	type key struct{ slot, fingerprint string }
-	waits := map[key]*Kind{}
-	for _, w := range c.v.Waiting {
-		for _, k := range w.Removed {
-			waits[key{w.Slot, k.Key.Fingerprint}] = keysRemoved
-		}
-		for _, k := range w.Releases {
-			waits[key{w.Slot, k.Key.Fingerprint}] = keysUnreleased
-		}
-	}
+	waits := c.v.awaited()
 	var lists [][]suspect
 	for _, k := range c.v.Coverage {
-		switch kind := waits[key{k.Slot, k.Key.Fingerprint}]; {
+		switch kind := waits[slotKey{k.Slot, k.Key.Fingerprint}]; {
 		case k.Stays || k.Accepted != nil || !k.Lacks():
 		case kind != nil:
 			lists = append(lists, []suspect{{kind: kind}})

@@ -16,7 +16,7 @@ func (v *Situation) AuditProblems() []Problem {
 	}
 	if a.Alerts > 0 {
 		list = append(list, Problem{securityAlerts.of("", ""), Warn, fmt.Sprintf("%s in the last 24 hours.", words.Plural(a.Alerts, "security alert")),
-			"Somebody tried to do something without permission, or a check failed. Find out who it was and whether it was a mistake.", "/audit?alerts=1", "Show alerts"})
+			"Somebody tried to do something without permission, or a check failed. Find out who it was and whether it was a mistake.", "/audit?alerts=1", "Show entries"})
 	}
 	if y := a.Syslog; y.Error != "" {
 		list = append(list, Problem{syslogFails.of(v.Node, ""), Warn, fmt.Sprintf("The syslog server %s does not accept the audit entries of %s: %s", y.Address, v.Node, words.Stopped(y.Error)),

@@ -18,7 +18,7 @@ func (v *Situation) escrowProblems() []Problem {
 	var list []Problem
 	for _, m := range escrow.Lost(v.State) {
 		list = append(list, Problem{masterLost.of("", m.Slot), Bad, fmt.Sprintf("No HSM has the master escrow key %s any more, so %s in escrow cannot be recovered.", m.Label, words.Plural(m.Keys, "key")),
-			fmt.Sprintf("Restore this key to slot %s from a backup.", m.Slot), paths.Escrow, "Show key escrow"})
+			fmt.Sprintf("Restore this key to slot %s from a backup.", m.Slot), paths.Escrow, "Show escrow"})
 	}
 	return append(list, v.copyProblems()...)
 }
@@ -46,11 +46,11 @@ func (v *Situation) copyProblems() (list []Problem) {
 			"Do not rely on it. Add the key to escrow again, on a node that has it.", paths.Escrow + "/keys/" + fp, "Show the copy"})
 	} else if len(failed) > 1 {
 		list = append(list, Problem{escrowFailed.of("", ""), Bad, fmt.Sprintf("The copies of %s in escrow have failed their check.", words.Plural(len(failed), "key")),
-			"Do not rely on them. Add each key to escrow again, on a node that has it.", paths.Escrow, "Show key escrow"})
+			"Do not rely on them. Add each key to escrow again, on a node that has it.", paths.Escrow, "Show escrow"})
 	}
 	for _, needs := range slices.Sorted(maps.Keys(waiting)) {
 		list = append(list, Problem{escrowUnverified.of("", ""), Warn, fmt.Sprintf("Escrow is not verified for %s.", words.Plural(waiting[needs], "key")),
-			"To verify the copies, " + needs + ".", paths.Escrow, "Show key escrow"})
+			"To verify the copies, " + needs + ".", paths.Escrow, "Show escrow"})
 	}
 	return list
 }

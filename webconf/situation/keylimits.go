@@ -64,7 +64,7 @@ func (v *Situation) GapProblems() (list []Problem) {
 				severity = Warn
 			}
 			text := fmt.Sprintf("Keys of slot %s cannot be copied from %s to %s.", label, coverage.ListOf(g.From), coverage.ListOf(g.To))
-			list = append(list, Problem{hsmsDiffer.of("", label), severity, text, words.Sentence(g.Why), "/hsm", "Show HSM"})
+			list = append(list, Problem{hsmsDiffer.of("", label), severity, text, words.Sentence(g.Why), "/hsm", "Show HSMs"})
 		}
 	}
 	return list

@@ -56,13 +56,13 @@ func (v *Situation) CertificateProblems() []Problem {
 	}
 	switch {
 	case len(waiting) == 1:
-		list = append(list, Problem{certificateLacking.of("", ""), Info, fmt.Sprintf("Key %s has no certificate yet.", waiting[0]), "Create its certificate, or import it when the CA has signed it.", path, "Complete this"})
+		list = append(list, Problem{certificateLacking.of("", ""), Info, fmt.Sprintf("Key %s has no certificate yet.", waiting[0]), "Create its certificate, or import it when the CA has signed it.", path, "Add certificate"})
 	case len(waiting) > 1:
 		names := waiting[:min(len(waiting), 5)]
 		if more := len(waiting) - len(names); more > 0 {
 			names = append(slices.Clone(names), strconv.Itoa(more)+" more")
 		}
-		list = append(list, Problem{certificateLacking.of("", ""), Info, fmt.Sprintf("%s have no certificate yet: %s.", words.Plural(len(waiting), "key"), words.And(names)), "Create the certificates, or import them when the CA has signed them. The slots' pages list these keys.", "/slots", "Show slots"})
+		list = append(list, Problem{certificateLacking.of("", ""), Info, fmt.Sprintf("%s have no certificate yet: %s.", words.Plural(len(waiting), "key"), words.And(names)), "Create the certificates, or import them when the CA has signed them.", "/keys", "Show keys"})
 	}
 	return list
 }
@@ -90,7 +90,7 @@ func (v *Situation) destructionProblems() []Problem {
 		return nil
 	}
 	return []Problem{{destructionOpen.of("", ""), Warn, fmt.Sprintf("%s ordered to be destroyed %s still on %s.", words.Plural(open, "key"), words.Are(open), words.And(slices.Sorted(maps.Keys(on)))),
-		"A node destroys its copy once its slot is open.", "/coverage/destroyed", "Show keys"}}
+		"A node destroys its copy once its slot is active.", "/coverage/destroyed", "Show keys"}}
 }
 
 // guestProblems are the tokens that get no keys until somebody has decided about them.

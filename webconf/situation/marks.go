@@ -9,7 +9,7 @@ import (
 // The states of a node.
 var (
 	offline   = words.Mark{Tone: Bad, Icon: "bad", Word: "offline"}
-	failing   = words.Mark{Tone: Bad, Icon: "alert", Word: "has a fault"}
+	failing   = words.Mark{Tone: Bad, Icon: "alert", Word: "faulty"}
 	troubled  = words.Mark{Tone: Warn, Icon: "warn", Word: "needs attention"}
 	outdated  = words.Mark{Tone: Warn, Icon: "warn", Word: "older version"}
 	unchecked = words.Mark{Tone: "mute", Icon: "unknown", Word: "not known"}

@@ -15,9 +15,9 @@ func (v *Situation) identityProblems() []Problem {
 		switch left := ends.Sub(v.Now); {
 		case ends.IsZero() || left >= node.CertificateWarning:
 		case left <= 0:
-			list = append(list, Problem{id, Bad, fmt.Sprintf("%s%s expired %s.", what, whose, words.Relative(ends, v.Now)), remedy, "/identity", "Show identities"})
+			list = append(list, Problem{id, Bad, fmt.Sprintf("%s%s expired %s.", what, whose, words.Relative(ends, v.Now)), remedy, "/identity", "Show trust"})
 		default:
-			list = append(list, Problem{id, Warn, fmt.Sprintf("%s%s expires %s.", what, whose, words.Relative(ends, v.Now)), remedy, "/identity", "Show identities"})
+			list = append(list, Problem{id, Warn, fmt.Sprintf("%s%s expires %s.", what, whose, words.Relative(ends, v.Now)), remedy, "/identity", "Show trust"})
 		}
 	}
 	say(ownerExpires.of("", ""), "The owner certificate of the cluster", "", v.OwnerEnds, "When it expires, all identities become invalid: nodes reject packages and connections. Replace the owner before that day.")
@@ -29,7 +29,7 @@ func (v *Situation) identityProblems() []Problem {
 		say(identityExpires.of(name, ""), "The identity certificate of ", name, v.IdentityEnds[name], remedy)
 		if host := v.Unnamed[name]; host != "" {
 			list = append(list, Problem{identityUnnamed.of(name, ""), Warn, fmt.Sprintf("The identity certificate of %s is not valid for %s, so browsers show a warning if they get the node's own certificate there.", name, host),
-				"Renew its identity certificate on that node. The new certificate includes the current host names of the node.", "/identity", "Show identities"})
+				"Renew its identity certificate on that node. The new certificate includes the current host names of the node.", "/identity", "Show trust"})
 		}
 	}
 	return list

@@ -34,11 +34,11 @@ var Severities = []string{Bad, Warn, Info}
 func (v *Situation) Problems() []Problem {
 	if l := v.Left; l != nil {
 		return []Problem{{leftBehind.of(v.Node, ""), Bad, fmt.Sprintf("%s is no longer part of the cluster: %s was forced to continue without it, %s.", v.Node, l.Node, words.Relative(l.Time, v.Now)),
-			"It opens no slots, and this console shows old data. Its HSM and the keys in it were not changed. The node can join again.", "/removed", "Show next steps"}}
+			"It activates no slots, and this console shows old data. Its HSM and the keys in it were not changed. The node can join again.", "/removed", "Show next steps"}}
 	}
 	if !v.Removed.IsZero() { // which is the cause of everything else
 		return []Problem{{nodeRemoved.of(v.Node, ""), Bad, fmt.Sprintf("%s was removed from cluster %s.", v.Node, v.State.Cluster.Name),
-			"It gets no updates and opens no slots, and this console shows old data. Its HSM and the keys in it were not changed.", "/removed", "Show next steps"}}
+			"It gets no updates and activates no slots, and this console shows old data. Its HSM and the keys in it were not changed.", "/removed", "Show next steps"}}
 	}
 	list := slices.Concat(v.quorumProblems(), v.theftProblems(), v.restoreProblems(), v.tokenProblems(), v.reportProblems(), v.slotProblems(), v.LimitProblems(), v.guestProblems(), v.appProblems(), v.stoppedRestarts(), v.keyProblems(), v.CertificateProblems(), v.WaitingProblems(), v.destructionProblems(), v.nodeProblems(), v.identityProblems(), v.consoleProblems(), v.lockProblems(), v.AuditProblems(), v.backupProblems(), v.escrowProblems(), v.signingProblems(), v.recipientProblems(), v.reloadProblems())
 	slices.SortStableFunc(list, byUrgency)
@@ -77,24 +77,24 @@ func (v *Situation) tokenProblems() []Problem {
 				text = fmt.Sprintf("The PKCS#11 module %s is not running on %s: %v.", name, v.Node, m.Err)
 			}
 			list = append(list, Problem{moduleStopped.of(v.Node, name), Bad, text,
-				"Keyferry restarts it automatically. If it stays down, check that the device is connected and its library is installed. The node's log has details.", "/hsm", "Show HSM"})
+				"Keyferry restarts it automatically. If that fails, check that the device is connected and its library is installed. The node's log has details.", "/hsm", "Show HSMs"})
 		}
 	}
 	switch {
 	case v.AdminRefused != nil:
 		list = append(list, Problem{adminClosed.of(v.Node, ""), Bad, fmt.Sprintf("The admin token of %s rejects the code that the node has stored, so the node cannot sign.", v.Node),
-			"Another program has changed the token or its code. Packages cannot be created or imported here until the token is restored. Restore it from the HSM's backup, or remove this node on the Cluster page of another node and let it join again.", "/hsm", "Show HSM"})
+			"Another program has changed the token or its code. Packages cannot be created or imported here until the token is restored. Restore it from the HSM's backup, or remove this node from the cluster and let it join again.", "/hsm", "Show HSMs"})
 	case !v.AdminOpen && !v.moduleDown():
 		list = append(list, Problem{adminClosed.of(v.Node, ""), Bad, fmt.Sprintf("The admin token of %s is not open, so the node cannot sign.", v.Node),
-			"The node tries again every minute. Until it succeeds, packages cannot be created or imported here.", "/hsm", "Show HSM"})
+			"The node tries again every minute. Until it succeeds, packages cannot be created or imported here.", "/hsm", "Show HSMs"})
 	}
 	if v.Swappable != "" {
 		list = append(list, Problem{swapping.of(v.Node, ""), Warn, fmt.Sprintf("Codes in the memory of %s may be written to disk by swapping: %s.", v.Node, v.Swappable),
-			"Allow the daemon to lock its memory, or turn swap off. Then restart the daemon.", "/hsm", "Show HSM"})
+			"Allow the daemon to lock its memory, or turn swap off. Then restart the daemon.", "/hsm", "Show HSMs"})
 	}
 	if left := v.CertificateEnds.Sub(v.Now); !v.CertificateEnds.IsZero() && left < certificateWarning {
 		list = append(list, Problem{tlsExpires.of(v.Node, ""), Warn, fmt.Sprintf("The TLS certificate of %s expires %s.", v.Node, words.Relative(v.CertificateEnds, v.Now)),
-			"The node renews it automatically as soon as its admin token is open. After it has expired, the other nodes refuse connections from this node.", "/hsm", "Show HSM"})
+			"The node renews it automatically as soon as its admin token is open. After it has expired, the other nodes refuse connections from this node.", "/hsm", "Show HSMs"})
 	}
 	return list
 }
@@ -150,20 +150,28 @@ func (v *Situation) keyProblems() []Problem {
 
 // gapRemedy says how keys get to the nodes that lack them.
 func (v *Situation) gapRemedy() string {
-	byItself, byHand := false, false
+	awaited := v.awaited()
+	var automatic, waiting, byFile bool
 	for _, k := range v.Coverage {
-		if k.Lacks() && !k.Stays && k.Accepted == nil {
-			auto := v.State.Slots[k.Slot].Sync.ByItself()
-			byItself, byHand = byItself || auto, byHand || !auto
+		switch {
+		case !k.Lacks() || k.Stays || k.Accepted != nil:
+		case awaited[slotKey{k.Slot, k.Key.Fingerprint}] != nil:
+			waiting = true
+		case v.State.Slots[k.Slot].Sync.ByItself():
+			automatic = true
+		default:
+			byFile = true
 		}
 	}
 	switch {
-	case !byItself:
+	case !automatic && !waiting:
 		return "Create a package and import it there."
-	case !byHand:
-		return "Keys of these slots are synchronized automatically. If a key stays missing, its page shows why and what to do."
+	case !automatic && !byFile:
+		return "They are copied after a crypto officer has released or restored them under Approvals."
+	case !waiting && !byFile:
+		return "They are copied automatically. If a key stays missing, its page shows why and what to do."
 	}
-	return "Some of these keys are synchronized automatically. For the others, create a package and import it there. Key coverage shows which."
+	return "The page of each key shows whether it is copied automatically, after release or by package file."
 }
 
 // gapWords counts the keys that some node lacks.
@@ -181,7 +189,7 @@ func (v *Situation) AloneProblems() []Problem {
 	case 0:
 		return nil
 	case 1:
-		return []Problem{{keysAlone.of("", ""), Warn, alone[0].Sentence(), alone[0].Named() + " " + alone[0].Remedy() + " Unreachable nodes and closed slots are not included.", alone[0].Path(), "Show keys"}}
+		return []Problem{{keysAlone.of("", ""), Warn, alone[0].Sentence(), alone[0].Named() + " " + alone[0].Remedy() + " Offline nodes and closed slots are not included.", alone[0].Path(), "Show keys"}}
 	}
 	keys, nodes, holds := 0, []string{}, "node"
 	for _, a := range alone {
@@ -195,7 +203,7 @@ func (v *Situation) AloneProblems() []Problem {
 		nodes = append(nodes[:mostNamed], words.Plural(len(nodes)-mostNamed, "more node"))
 	}
 	return []Problem{{keysAlone.of("", ""), Warn, fmt.Sprintf("%s exist on one %s only: %s.", words.Plural(keys, "key"), holds, words.And(nodes)),
-		"Copy them to a second node, or include them in a backup of that HSM. Unreachable nodes and closed slots are not included.", KeyFilter{Show: ShowAlone}.Path("/coverage"), "Show keys"}}
+		"Copy them to a second node, or include them in a backup of that HSM. Offline nodes and closed slots are not included.", KeyFilter{Show: ShowAlone}.Path("/coverage"), "Show keys"}}
 }
 
 // An AloneOnNode is what a single node holds, or the one token that several nodes see.
@@ -218,7 +226,7 @@ func (a AloneOnNode) Path() string {
 
 // Sentence says how many keys have no second copy.
 func (a AloneOnNode) Sentence() string {
-	return fmt.Sprintf("Only %s holds %s.", a.where(), words.Plural(len(a.Keys), "key"))
+	return fmt.Sprintf("%s %s only on %s.", words.Plural(len(a.Keys), "key"), map[bool]string{true: "exists", false: "exist"}[len(a.Keys) == 1], a.where())
 }
 
 // Remedy says what to do.

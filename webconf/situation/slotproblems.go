@@ -99,9 +99,9 @@ func (v *Situation) slotProblems() []Problem {
 		awaited   string
 		one, many string // what follows
 	}{
-		{shared, Bad, "custodians", "Applications there may not be able to use its keys until enough custodians have entered their passphrases on the Activation page or with keyferry slots contribute --as ACCOUNT.", "Applications there may not be able to use their keys until enough custodians have entered their passphrases on the Activation page or with keyferry slots contribute --as ACCOUNT."},
-		{manual, Bad, "authentication code", "Applications there may not be able to use its keys until somebody enters the code on the Activation page or with keyferry slots activate LABEL --node all.", "Applications there may not be able to use their keys until somebody enters the codes on the Activation page or with keyferry slots activate LABEL --node all."},
-		{onPurpose, Info, "", "Somebody has deactivated it. It stays closed until people open it again.", "Somebody has deactivated them. They stay closed until people open them again."},
+		{shared, Bad, "custodians", "Applications there may not be able to use its keys until enough custodians have entered their passphrases under Activation or with keyferry slots contribute --as ACCOUNT.", "Applications there may not be able to use their keys until enough custodians have entered their passphrases under Activation or with keyferry slots contribute --as ACCOUNT."},
+		{manual, Bad, "authentication code", "Applications there may not be able to use its keys until somebody enters the code under Activation or with keyferry slots activate LABEL --node all.", "Applications there may not be able to use their keys until somebody enters the codes under Activation or with keyferry slots activate LABEL --node all."},
+		{onPurpose, Info, "", "Somebody has deactivated it. It stays closed until it is activated again.", "Somebody has deactivated them. They stay closed until they are activated again."},
 	} {
 		if len(c.seats) == 0 {
 			continue
@@ -132,7 +132,7 @@ func (v *Situation) broken(node string, labels []string, reason string) Problem 
 	if len(parts) == 1 {
 		return parts[0]
 	}
-	return Problem{ofAll(parts), Bad, fmt.Sprintf("Slots %s are not working on %s: %s", some(labels), node, reason), remedy, v.PageOn(node, "/slots"), "Show slot"}
+	return Problem{ofAll(parts), Bad, fmt.Sprintf("Slots %s are not working on %s: %s", some(labels), node, reason), remedy, v.PageOn(node, "/slots"), "Show slots"}
 }
 
 // closed names slots that people can open, and the nodes where they are closed.

@@ -9,7 +9,23 @@ import (
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
-// WaitingProblems tell on each page of keys that wait for somebody.
+type slotKey struct{ slot, fingerprint string }
+
+// awaited returns the keys that are not copied until a person decides, with the kind of that problem.
+func (v *Situation) awaited() map[slotKey]*Kind {
+	waits := map[slotKey]*Kind{}
+	for _, w := range v.Waiting {
+		for _, k := range w.Removed {
+			waits[slotKey{w.Slot, k.Key.Fingerprint}] = keysRemoved
+		}
+		for _, k := range w.Releases {
+			waits[slotKey{w.Slot, k.Key.Fingerprint}] = keysUnreleased
+		}
+	}
+	return waits
+}
+
+// WaitingProblems tell of keys that wait for somebody.
 func (v *Situation) WaitingProblems() []Problem {
 	var list []Problem
 	var slots []string
@@ -21,7 +37,7 @@ func (v *Situation) WaitingProblems() []Problem {
 	}
 	if keys > 0 {
 		list = append(list, Problem{keysUnreleased.of("", ""), Warn, fmt.Sprintf("%s in %s %s waiting to be released.", words.Plural(keys, "key"), slotWords(slots), words.Are(keys)),
-			"A crypto officer must release these keys before they are copied.", paths.Waiting, "Show keys"})
+			"A crypto officer must release these keys before they are copied.", paths.Approvals, "Release keys"})
 	}
 	slots, keys = nil, 0
 	for _, w := range v.Waiting {
@@ -31,7 +47,7 @@ func (v *Situation) WaitingProblems() []Problem {
 	}
 	if keys > 0 {
 		list = append(list, Problem{keysRemoved.of("", ""), Warn, fmt.Sprintf("%s in %s %s removed on a node, and %s still on others.", words.Plural(keys, "key"), slotWords(slots), map[bool]string{true: "was", false: "were"}[keys == 1], words.Are(keys)),
-			"Restore them to copy them back, or delete them everywhere.", paths.Waiting, "Show keys"})
+			"Restore them to copy them back, or delete them everywhere.", paths.Approvals, "Decide"})
 	}
 	return append(list, v.deletionProblems()...)
 }
@@ -63,7 +79,7 @@ func (v *Situation) deletionProblems() []Problem {
 		}
 		if postponed > 0 {
 			list = append(list, Problem{deletionPostponed.of("", w.Slot), Warn, fmt.Sprintf("%s in slot %s %s postponed: the node was offline or its slot was closed when the delay ended.", words.Plural(postponed, "deletion"), w.Slot, words.Are(postponed)),
-				"Other nodes keep these keys and certificates until a crypto officer decides whether to keep or delete them.", paths.Waiting, "Show keys"})
+				"Other nodes keep these keys and certificates until a crypto officer decides whether to keep or delete them.", paths.Approvals, "Decide"})
 		}
 		if keys > before[0] {
 			slots = append(slots, w.Slot)
@@ -74,11 +90,11 @@ func (v *Situation) deletionProblems() []Problem {
 	}
 	if gone > 0 {
 		list = append(list, Problem{keysLost.of("", ""), Bad, fmt.Sprintf("A token has lost most of its keys at once: %s in %s.", words.Plural(gone, "key"), slotWords(lost)),
-			"Other nodes keep these keys until a crypto officer decides whether to keep or delete them.", paths.Waiting, "Show keys"})
+			"Other nodes keep these keys until a crypto officer decides whether to keep or delete them.", paths.Approvals, "Decide"})
 	}
 	if keys > 0 {
 		list = append(list, Problem{deletionDue.of("", ""), Info, fmt.Sprintf("%s in %s%s %s deleted on one node. The other nodes will delete them, too, the first %s.", words.Plural(keys, "key"), slotWords(slots), certs, map[bool]string{true: "was", false: "were"}[keys == 1], words.Relative(next, v.Now)),
-			"If this was a mistake, choose to keep them. They are then copied back.", paths.Waiting, "Show keys"})
+			"If this was a mistake, choose to keep them. They are then copied back.", paths.Approvals, "Decide"})
 	}
 	return list
 }

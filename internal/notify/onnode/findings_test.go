@@ -187,7 +187,7 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 		{"no_majority", "node1 cannot reach a majority", noMajority},
 		{"node_offline", "node2 has been offline since node1 started", offline},
 		{"admin_token_closed", "imported on node1.", adminShut},
-		{"admin_token_closed", "remove node1 on the Cluster page", func(v *situation.Situation) { v.AdminRefused = errors.New("refused") }},
+		{"admin_token_closed", "remove node1 from the cluster", func(v *situation.Situation) { v.AdminRefused = errors.New("refused") }},
 		{"tls_certificate_expires", "connections from node1", func(v *situation.Situation) { v.CertificateEnds = v.Now.Add(time.Hour) }},
 		{"node_removed", "the console of node1 shows", func(v *situation.Situation) { v.Removed = v.Now }},
 		{"two_clusters", "To keep the one with node1, remove node2 on node1.", func(v *situation.Situation) { v.Apart = &node.LeftBehind{Node: "node2"} }},

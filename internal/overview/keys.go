@@ -1,0 +1,155 @@
+package overview
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// A seatState is the state of a slot on one of its nodes.
+type seatState int
+
+const (
+	unavailable seatState = iota // closed, broken, or on a node that is offline
+	resting                      // deactivated on purpose
+	active
+)
+
+func stateOf(state cluster.SeatState, closedBy string) seatState {
+	switch {
+	case state == cluster.Active:
+		return active
+	case state == cluster.Down && closedBy != "":
+		return resting
+	}
+	return unavailable
+}
+
+func (s *survey) readSeats() {
+	s.seats = map[string]map[string]seatState{}
+	for label, slot := range s.State.Slots {
+		s.seats[label] = map[string]seatState{}
+		for name, seat := range slot.Seats {
+			if s.seats[label][name] = unavailable; s.Seen[name].Answers {
+				s.seats[label][name] = stateOf(seat.State, seat.ClosedBy)
+			}
+		}
+	}
+	for _, own := range s.Slots { // known better here than by the cluster
+		if seats := s.seats[own.Label]; seats != nil {
+			seats[s.Node] = stateOf(own.State, own.ClosedBy)
+		}
+	}
+}
+
+// A tally counts keys. Nodes that do not have a key's slot are left out.
+type tally struct {
+	all      int
+	verified int // seen on each node that is to have it
+	lacking  int // missing or incomplete on such a node
+
+	unusable int // on no node, although nobody has deactivated its slot
+	resting  int // only in deactivated slots
+	partly   int // usable on some of the nodes where it should be
+
+	fewest int // copies of the key that has the fewest
+	atRisk int // with one copy, where there could be more
+	hidden int // of which only the HSM knows the copies
+
+	backups map[backedup.Status]int
+}
+
+func (t *tally) judged() (n int) {
+	for _, count := range t.backups {
+		n += count
+	}
+	return n
+}
+
+func (s *survey) countKeys() {
+	s.keys, s.bySlot = tally{backups: map[backedup.Status]int{}}, map[string]*tally{}
+	allActive := map[string]bool{}
+	for label, seats := range s.seats {
+		s.bySlot[label], allActive[label] = &tally{backups: map[backedup.Status]int{}}, len(seats) > 0
+		for _, state := range seats {
+			allActive[label] = allActive[label] && state == active
+		}
+	}
+	for _, k := range s.Coverage {
+		r := reach{usable: true}
+		if !allActive[k.Slot] || !k.Complete() {
+			r = s.reachOf(k)
+		}
+		s.keys.add(k, r)
+		if t := s.bySlot[k.Slot]; t != nil {
+			t.add(k, r)
+		}
+	}
+	for _, k := range s.backups.Coverage.Keys {
+		s.keys.backups[k.Status]++
+		if t := s.bySlot[k.Slot]; t != nil {
+			t.backups[k.Status]++
+		}
+	}
+}
+
+// reach says what holds for a key on at least one node of its slot.
+type reach struct{ usable, resting, lacking, unknown bool }
+
+func (s *survey) reachOf(k coverage.KeyCoverage) (r reach) {
+	for name, seat := range s.seats[k.Slot] {
+		switch p := k.Nodes[name]; {
+		case p == coverage.LeftOut:
+		case p.Gap():
+			r.lacking = r.lacking || k.Accepted == nil && !k.Leaves()
+		case seat == resting:
+			r.resting = true
+		case seat == active && p == coverage.Present:
+			r.usable = true
+		case seat == active && p == coverage.Incomplete:
+			r.usable, r.lacking = true, true
+		default:
+			r.unknown = true
+		}
+	}
+	return r
+}
+
+func (t *tally) add(k coverage.KeyCoverage, r reach) {
+	switch {
+	case r.lacking:
+		t.lacking++
+	case r.usable && !r.unknown && !r.resting:
+		t.verified++
+	}
+	switch {
+	case !r.usable && r.resting:
+		t.resting++
+	case !r.usable:
+		t.unusable++
+	case r.lacking || r.unknown:
+		t.partly++
+	}
+	if k.Hidden {
+		t.hidden++
+	}
+	if k.Accepted == nil && len(k.LastCopies()) > 0 {
+		t.atRisk++
+	}
+	if n := copies(k); t.all == 0 || n < t.fewest {
+		t.fewest = n
+	}
+	t.all++
+}
+
+// copies counts the tokens that have a key. Several nodes may see one.
+func copies(k coverage.KeyCoverage) int {
+	n := len(k.Holders)
+	for _, nodes := range k.Same {
+		holders := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return !slices.Contains(k.Holders, name) })
+		n -= max(0, len(holders)-1)
+	}
+	return n
+}

@@ -1,0 +1,214 @@
+// Package overview sums up a cluster for the console: whether its keys are usable and backed up, and what waits for people.
+// A tone is "ok" only for what was verified in a current state.
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// Tones, the worst first.
+const (
+	bad  = situation.Bad
+	warn = situation.Warn
+	mute = "mute" // not known, or nothing to judge
+	ok   = "ok"
+)
+
+func badness(tone string) int { return slices.Index([]string{ok, mute, warn, bad}, tone) }
+
+func worse(a, b string) string {
+	if badness(b) > badness(a) {
+		return b
+	}
+	return a
+}
+
+// An Overview is the whole cluster on one screen.
+type Overview struct {
+	Verdict words.Mark // its word is one or two sentences
+	Tiles   []Tile
+	Nodes   []Node // those in trouble first
+	Slots   []Slot // likewise
+	Keys    int
+	Backups bool // are set up
+}
+
+// A Tile is one figure of the cluster.
+type Tile struct {
+	Title, Path string
+	Count, Of   int
+	Unit        string     // what is counted; empty if there is nothing to count
+	Mark        words.Mark // its word qualifies the figure
+}
+
+// A Node is a row of the table of nodes.
+type Node struct {
+	Name          string
+	Mark          words.Mark
+	Online        bool
+	Active, Slots int
+}
+
+// A Slot is a row of the table of slots.
+type Slot struct {
+	Label            string
+	Mode             string // empty if the nodes differ
+	Keys             int
+	Active           Cell
+	Copies, BackedUp Cell
+
+	activeOn, resting, seats int
+}
+
+// A Cell is a figure in a table, with what its tone means.
+type Cell struct {
+	words.Mark
+	Meaning string
+}
+
+func (s Slot) tone() string { return worse(s.Active.Tone, worse(s.Copies.Tone, s.BackedUp.Tone)) }
+
+// A survey is what the parts of an overview are made from.
+type survey struct {
+	*situation.Situation
+	backups situation.Backups
+	seats   map[string]map[string]seatState // by slot and node
+	keys    tally
+	bySlot  map[string]*tally
+}
+
+// Of sums up a situation with its alerts.
+func Of(v *situation.Situation, alerts []situation.Alert) Overview {
+	s := &survey{Situation: v, backups: situation.NewBackups(v)}
+	s.readSeats()
+	s.countKeys()
+	o := Overview{Verdict: s.verdict(alerts), Nodes: s.nodeRows(alerts), Slots: s.slotRows(), Keys: s.keys.all, Backups: s.backups.Code != nil}
+	o.Tiles = []Tile{nodeTile(o.Nodes), s.slotTile(o.Slots), s.keyTile(), s.backupTile()}
+	if !v.Current() {
+		for i := 1; i < len(o.Tiles); i++ {
+			if o.Tiles[i].Mark.Tone == ok {
+				o.Tiles[i].Mark = mark(mute, "May be outdated")
+			}
+		}
+	}
+	return o
+}
+
+func mark(tone, word string) words.Mark {
+	return words.Mark{Tone: tone, Icon: map[string]string{ok: "ok", mute: "unknown", warn: "warn", bad: "alert"}[tone], Word: word}
+}
+
+// neutral marks what is as people want it, but proves nothing.
+func neutral(word string) words.Mark { return words.Mark{Tone: mute, Icon: "info", Word: word} }
+
+// cell is never green on old data.
+func (s *survey) cell(m words.Mark, meaning string) Cell {
+	if m.Tone == ok && !s.Current() {
+		return Cell{mark(mute, m.Word), "may be outdated"}
+	}
+	return Cell{m, meaning}
+}
+
+func (s *survey) nodeRows(alerts []situation.Alert) (list []Node) {
+	marks := s.NodeMarks(alerts)
+	for _, name := range s.Names() {
+		n := Node{Name: name, Mark: marks[name], Online: s.Seen[name].Answers}
+		n.Active, n.Slots = s.Seats(name)
+		list = append(list, n)
+	}
+	slices.SortStableFunc(list, func(a, b Node) int { return badness(b.Mark.Tone) - badness(a.Mark.Tone) })
+	return list
+}
+
+func (s *survey) slotRows() (list []Slot) {
+	for _, label := range slices.Sorted(maps.Keys(s.State.Slots)) {
+		t := s.bySlot[label]
+		row := Slot{Label: label, Mode: modeOf(s.State.Slots[label]), Keys: t.all, seats: len(s.seats[label])}
+		for _, state := range s.seats[label] {
+			switch state {
+			case active:
+				row.activeOn++
+			case resting:
+				row.resting++
+			}
+		}
+		row.Active, row.Copies, row.BackedUp = s.activeCell(row), s.copiesCell(t), s.backupCell(t)
+		list = append(list, row)
+	}
+	trouble := func(s Slot) int { return max(badness(s.tone()), badness(mute)) }
+	slices.SortStableFunc(list, func(a, b Slot) int { return cmp.Compare(trouble(b), trouble(a)) })
+	return list
+}
+
+func modeOf(slot cluster.Slot) (mode string) {
+	for _, seat := range slot.Seats {
+		own := slots.ModeOf(seat.Mode, seat.CodeFacts)
+		if mode != "" && own != mode {
+			return ""
+		}
+		mode = own
+	}
+	return mode
+}
+
+func (s *survey) activeCell(row Slot) Cell {
+	figure := fmt.Sprintf("%d of %d", row.activeOn, row.seats)
+	switch {
+	case row.seats == 0:
+		return Cell{mark(warn, "No node"), "no node has this slot"}
+	case row.activeOn == row.seats:
+		return s.cell(mark(ok, figure), "active on all its nodes")
+	case row.activeOn+row.resting == row.seats:
+		return Cell{neutral(figure), "deactivated on purpose"}
+	case row.activeOn == 0 && row.resting == 0:
+		return Cell{mark(bad, figure), "not active on any node"}
+	}
+	return Cell{mark(warn, figure), "closed or not known on some nodes"}
+}
+
+func (s *survey) copiesCell(t *tally) Cell {
+	figure := strconv.Itoa(t.fewest)
+	switch {
+	case t.all == 0:
+		return Cell{}
+	case t.lacking > 0:
+		return Cell{mark(warn, figure), "keys are missing or incomplete on some nodes"}
+	case t.atRisk > 0:
+		return Cell{mark(warn, figure), "keys have only one copy"}
+	case t.verified < t.all:
+		return Cell{mark(mute, figure), "as last reported; some copies cannot be checked now"}
+	case t.hidden > 0:
+		return Cell{neutral("By HSM"), "only the HSM knows how many copies it keeps"}
+	case t.fewest == 1:
+		return Cell{neutral(figure), "keys have only one copy"}
+	}
+	return s.cell(mark(ok, figure), "each key is on all its nodes")
+}
+
+func (s *survey) backupCell(t *tally) Cell {
+	n, all := t.backups, t.judged()
+	figure := fmt.Sprintf("%d of %d", n[backedup.Good]+n[backedup.Local], all)
+	switch {
+	case all == 0:
+		return Cell{}
+	case n[backedup.Unknown] > 0:
+		return Cell{mark(mute, "Not known"), "older nodes do not report their backups"}
+	case n[backedup.Missing]+n[backedup.Outdated] > 0:
+		return Cell{mark(warn, figure), "keys lack a current backup"}
+	case n[backedup.Local] > 0:
+		return Cell{mark(warn, figure), "backed up on the nodes only"}
+	case n[backedup.Accepted] > 0:
+		return Cell{neutral(figure), "the others are accepted without a backup"}
+	}
+	return s.cell(mark(ok, figure), "backed up on another machine")
+}

@@ -1,0 +1,113 @@
+package overview
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/slots"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// A Wait is something other than a request for approval that does not continue without a person.
+type Wait struct {
+	Task   string
+	Object string
+	Detail string
+	For    string // who can do it
+	Path   string
+	Mine   bool // the person who looks can
+}
+
+// Waits lists what waits in the whole cluster, as a person sees it.
+func Waits(v *situation.Situation, actor cluster.Actor) (list []Wait) {
+	may := func(p cluster.Permission, slot string) bool {
+		return cluster.Authorize(v.State, actor, v.Node, p, slot) == nil
+	}
+	if v.State.Unfinished() {
+		list = append(list, Wait{"Finish the restore", "Cluster " + v.State.Cluster.Name, "", "a security officer", paths.Checklist, may(cluster.MayManageBackups, cluster.AnySlot)})
+	}
+	list = append(list, custodianWaits(v, actor.Name)...)
+	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
+		var nodes []string
+		for _, g := range slots.Guests(v.State, label) {
+			if !g.Custodians { // those are among the needs of their node
+				nodes = append(nodes, g.Node)
+			}
+		}
+		if nodes != nil {
+			list = append(list, Wait{"Admit " + nodeWords(nodes), "Slot " + label, "", "a security officer", paths.Slot(label) + "#guests", may(cluster.MayManageCodes, label)})
+		}
+	}
+	for _, w := range v.Waiting {
+		add := func(task, do string, keys []keysync.WaitingKey) {
+			if len(keys) > 0 {
+				list = append(list, Wait{fmt.Sprintf(task, words.Plural(len(keys), "key")), "Slot " + w.Slot, "", "a crypto officer", "#" + KeysAnchor(do, w.Slot), may(cluster.MaySynchronize, w.Slot)})
+			}
+		}
+		add("Keep or delete %s", "keep", w.Deletions)
+		add("Release %s", "release", w.Releases)
+		add("Restore or destroy %s", "restore", w.Removed)
+	}
+	return list
+}
+
+// nodeWords names a few nodes, and counts many.
+func nodeWords(nodes []string) string {
+	if len(nodes) > 4 {
+		return words.Plural(len(nodes), "node")
+	}
+	return words.And(nodes)
+}
+
+// KeysAnchor is the id of the keys of a slot that wait for one kind of decision. Labels can contain anything.
+func KeysAnchor(do, slot string) string { return fmt.Sprintf("%s-%x", do, slot) }
+
+// custodianWaits has one Wait for each slot and purpose. Nodes do not say who has entered a passphrase, so it stays with all custodians.
+func custodianWaits(v *situation.Situation, account string) (list []Wait) {
+	type need struct{ slot, purpose string }
+	var order []need
+	nodes, least := map[need][]string{}, map[need]acts.ShareNeed{}
+	for _, name := range v.Names() {
+		for _, n := range v.NeedsOf(name) {
+			if n.Purpose == acts.ForOpening && n.Have == 0 && v.State.Slots[n.Slot].Seats[name].ClosedBy != "" {
+				continue // deactivated on purpose
+			}
+			at := need{n.Slot, n.Purpose}
+			if nodes[at] == nil {
+				order = append(order, at)
+			}
+			if nodes[at] == nil || n.Have < least[at].Have {
+				least[at] = n
+			}
+			nodes[at] = append(nodes[at], name)
+		}
+	}
+	for _, at := range order {
+		n := least[at]
+		w := Wait{Task: custodianTasks[n.Purpose], Object: "Slot " + n.Slot, Detail: "on " + nodeWords(slices.Compact(nodes[at])), For: "its custodians", Path: "/activate"}
+		if w.Task == "" { // of a newer version
+			w.Task = "Enter passphrase"
+		}
+		if n.Threshold > 0 {
+			w.Detail += fmt.Sprintf(", %d of %d passphrases so far", n.Have, n.Threshold)
+		}
+		w.Mine = slices.ContainsFunc(v.State.Slots[n.Slot].Custody, func(p cluster.Split) bool {
+			return slices.Contains(n.Splits, p.ID) && v.State.Holds(n.Slot, account, p) == nil
+		})
+		list = append(list, w)
+	}
+	return list
+}
+
+var custodianTasks = map[string]string{
+	acts.ForOpening:   "Activate slot",
+	acts.ForSwitching: "Set the shared code",
+	acts.ForReplacing: "Agree to other custodians",
+	acts.ForLeaving:   "Agree to another mode",
+}

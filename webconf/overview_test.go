@@ -1,0 +1,240 @@
+package webconf
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/overview"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/node/modules"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// setPresence changes the state of the keys of a slot, or of all slots, on some nodes.
+func setPresence(v *situation.Situation, slot string, p coverage.Presence, nodes ...string) {
+	for _, k := range v.Coverage {
+		for _, name := range nodes {
+			if slot == "" || k.Slot == slot {
+				k.Nodes[name] = p
+			}
+		}
+	}
+}
+
+func takeOffline(v *situation.Situation, nodes ...string) {
+	for _, name := range nodes {
+		v.Seen[name] = acts.Seen{Last: v.Now.Add(-5 * 24 * time.Hour)}
+	}
+	setPresence(v, "", coverage.Unknown, nodes...)
+}
+
+func closeEverywhere(v *situation.Situation, slot, by string) {
+	for _, name := range v.Names() {
+		closeSeat(v, slot, name, cluster.Manual, by)
+	}
+	setPresence(v, slot, coverage.SlotDown, v.Names()...)
+}
+
+// TestOverview checks what the first screen, the alerts and the nodes' markers say of a cluster of three nodes.
+func TestOverview(t *testing.T) {
+	const healthy = "All 4 keys are usable and backed up."
+	for name, c := range map[string]struct {
+		change  func(*situation.Situation)
+		verdict string // with its tone
+		tiles   string
+		markers string
+		alerts  []string // the kinds of causes and effects
+	}{
+		"healthy": {func(*situation.Situation) {}, "ok: " + healthy, "ok ok ok ok", "ok ok ok", nil},
+		"no keys": {func(v *situation.Situation) { v.Coverage = nil }, "mute: There are no keys yet.", "ok ok mute ok", "ok ok ok", nil},
+		"no backups": {func(v *situation.Situation) { v.State.Backup = cluster.Backup{} },
+			"warn: All 4 keys are usable. There are no backups.", "ok ok ok warn", "ok ok ok", []string{"note no_backups"}},
+		"backups on the nodes": {func(v *situation.Situation) {
+			for _, runs := range v.State.Backup.Runs {
+				runs[0].Local = true
+			}
+		}, "warn: All 4 keys are usable. Some backups are on the nodes only.", "ok ok ok warn", "ok ok ok", []string{"note backups_local"}},
+		"offline, with late backups": {func(v *situation.Situation) {
+			takeOffline(v, "node3")
+			v.State.Backup.Runs["node3"][0].Good = v.Now.Add(-5 * 24 * time.Hour)
+		}, "warn: All 4 keys are usable, but not on every node. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline > backup_fails"}},
+		"no majority": {func(v *situation.Situation) { takeOffline(v, "node2", "node3"); v.Status.Quorum = false },
+			"bad: It is not known whether all keys are usable and backed up.", "bad warn mute mute", "bad bad bad", []string{"no_majority > node_offline node_offline"}},
+		"no majority, though all answer": {func(v *situation.Situation) { v.Status.Quorum = false },
+			"bad: It is not known whether all keys are usable and backed up.", "bad mute mute mute", "bad mute mute", []string{"no_majority"}},
+		"after a power cut": {func(v *situation.Situation) { closeEverywhere(v, "Slot01", "") },
+			"bad: 2 of 4 keys are not usable on any node. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed"}},
+		"a key in no backup, in a closed slot": {func(v *situation.Situation) {
+			closeEverywhere(v, "Slot01", "")
+			v.State.Keys["Slot01"] = map[string]cluster.Inventory{"node1": {Keys: map[string]cluster.Held{"0a": {Fingerprint: "0a", Label: "root", Extractable: true}}}}
+		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn", []string{"slot_closed > keys_not_backed_up"}},
+		"a root slot is deactivated": {func(v *situation.Situation) { closeEverywhere(v, "Slot01", "account/alice") },
+			"ok: 2 keys are usable, and 2 are in a deactivated slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
+		"a node never had a slot": {func(v *situation.Situation) {
+			delete(v.State.Slots["Slot01"].Seats, "node3")
+			setPresence(v, "Slot01", coverage.SlotDown, "node3")
+		}, "ok: " + healthy, "ok ok ok ok", "ok ok ok", nil},
+		"keys await release": {func(v *situation.Situation) {
+			k := v.Coverage[0]
+			k.Nodes["node2"] = coverage.Missing
+			v.Waiting = []keysync.Waiting{{Slot: k.Slot, Releases: []keysync.WaitingKey{{Key: k.Key, Nodes: []string{"node2"}}}}}
+		}, "bad: All 4 keys are usable, but 1 not on every node. All are backed up.", "warn ok bad ok", "ok warn ok", []string{"keys_await_release > keys_missing"}},
+		"modules stopped here and there": {func(v *situation.Situation) {
+			v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}
+			changeHealth(v, "node2", func(s *acts.Seen) {
+				s.Health.Findings, s.Health.Modules, s.Health.Admin = nil, []string{"softhsm"}, false
+			})
+			seat := v.State.Slots["Slot01"].Seats["node2"]
+			seat.State = cluster.Broken
+			v.State.Slots["Slot01"].Seats["node2"] = seat
+		}, "bad: All 4 keys are usable, but 2 not on every node. All are backed up.", "bad warn mute ok", "bad bad ok", []string{"module_down module_down > slot_broken admin_token_closed"}},
+		"another node reports damage": {func(v *situation.Situation) {
+			changeHealth(v, "node2", func(s *acts.Seen) {
+				s.Health.Findings.List = []acts.Finding{{ID: "1", Kind: "audit_damaged", Node: "node2", Severity: situation.Bad, Text: "damage"}}
+			})
+		}, "bad: " + healthy + " Something else needs attention.", "bad ok ok ok", "ok bad ok", []string{"audit_damaged"}},
+		"a node has not reported": {func(v *situation.Situation) { changeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil }) },
+			"ok: " + healthy, "mute ok ok ok", "ok ok mute", nil},
+		"an older node": {func(v *situation.Situation) {
+			changeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil })
+			older := v.State.Nodes["node3"]
+			older.Protocol--
+			v.State.Nodes["node3"] = older
+		}, "warn: All 4 keys are usable. It is not known what the backups contain.", "warn ok ok mute", "ok ok warn", []string{"upgrade_unfinished > backups_unknown"}},
+	} {
+		v := plainSituation(3, 2, 4)
+		c.change(v)
+		v.Summary = coverage.Summarize(v.Coverage)
+		backUp(v.State)
+		alerts := v.Alerts()
+		o := overview.Of(v, alerts)
+		var tiles, markers, grouped []string
+		for _, tile := range o.Tiles {
+			tiles = append(tiles, tile.Mark.Tone)
+		}
+		for _, node := range v.Names() {
+			markers = append(markers, v.HealthMark(node).Tone)
+		}
+		for _, a := range alerts {
+			var kinds []string
+			if a.Note() {
+				kinds = append(kinds, "note")
+			}
+			for i, p := range a.Problems() {
+				if i == len(a.Causes) {
+					kinds = append(kinds, ">")
+				}
+				kinds = append(kinds, p.Kind)
+			}
+			grouped = append(grouped, strings.Join(kinds, " "))
+		}
+		const form = "%s\n  tiles %s, markers %s, alerts %q"
+		got := fmt.Sprintf(form, o.Verdict.Tone+": "+o.Verdict.Word, strings.Join(tiles, " "), strings.Join(markers, " "), grouped)
+		if want := fmt.Sprintf(form, c.verdict, c.tiles, c.markers, c.alerts); got != want {
+			t.Errorf("%s:\n%s\nwant %s", name, got, want)
+		}
+		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); attentionOf(v, alerts, cluster.Actor{}).Alerts != want {
+			t.Errorf("%s: the header does not count %d alerts", name, want)
+		}
+		for _, s := range o.Slots {
+			if !v.Current() && slices.Contains([]string{s.Active.Tone, s.Copies.Tone, s.BackedUp.Tone}, "ok") {
+				t.Errorf("%s: %+v is green on old data", name, s)
+			}
+		}
+	}
+}
+
+// The lists keep their size in a large cluster, and show what is wrong.
+func TestOverviewOfALargeCluster(t *testing.T) {
+	v := plainSituation(100, 20, 40)
+	takeOffline(v, "node50", "node60")
+	closeEverywhere(v, "Slot17", "")
+	backUp(v.State)
+	o := newOverviewView(v, v.Alerts())
+	if len(o.Nodes)+len(o.Slots) != 2*overviewRows || o.MoreNodes != 95 || o.MoreSlots != 15 || o.Nodes[0].Name != "node50" || o.Slots[0].Label != "Slot17" {
+		t.Errorf("nodes %+v, slots %+v", o.Nodes, o.Slots)
+	}
+	if len(o.Alerts) != 2 || o.Alerts[1].Text() != "Nodes node50 and node60 are offline." {
+		t.Errorf("alerts: %+v", o.Alerts)
+	}
+}
+
+// Custodians are asked only if they hold a share, and not for a slot that somebody has deactivated.
+func TestWaitsForCustodians(t *testing.T) {
+	v := withCustody(plainSituation(2, 1, 1), "text")
+	v.Needs = []acts.ShareNeed{{Slot: "Slot01", Purpose: acts.ForOpening, Splits: []string{"s1"}, Threshold: 2}}
+	changeHealth(v, "node2", func(s *acts.Seen) { s.Health.Needs = v.Needs })
+	for account, mine := range map[string]bool{"alice": true, "dora": false} {
+		w := overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: account})
+		if len(w) != 1 || w[0].Mine != mine || w[0].Detail != "on node1 and node2, 0 of 2 passphrases so far" {
+			t.Errorf("%s: %+v", account, w)
+		}
+	}
+	closeEverywhere(v, "Slot01", "account/alice")
+	if w := overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}); len(w) != 0 {
+		t.Errorf("for a deactivated slot: %+v", w)
+	}
+}
+
+var decisionsBadge = regexp.MustCompile(`Approvals</span> <span class="badge warn">(\d+)<`)
+
+// decisions is what the header counts for the person.
+func (b *browser) decisions() string {
+	if m := decisionsBadge.FindStringSubmatch(b.get("/").body); m != nil {
+		return m[1]
+	}
+	return "0"
+}
+
+func TestOverviewOfARealCluster(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2)
+	a := nodes[0]
+	a.administrator(t)
+	alice, auditor := a.loggedIn(t), a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor})
+	links := func(b *browser, path string) bool { return strings.Contains(b.get("/").body, `href="`+path+`"`) }
+
+	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "Next steps", "Done: Add nodes", "Create a slot")
+	if !links(alice, "/new-slot") || links(auditor, "/new-slot") {
+		t.Error("the next step is not offered to exactly those who may take it")
+	}
+	eventually(t, "node2 has reported", func() bool { return strings.Contains(alice.get("/").text(), "All healthy") })
+
+	a.slot(t, "CA", cluster.Manual)
+	generate(t, a.application(t, "CA"), ecKey("root"))
+	a.sees(t, 1)
+	alice.follow(alice.post("/backups/code/confirm", "code", shownCode.FindString(alice.post("/backups/code").body)))
+
+	t.Run("the main tasks are one link away", func(t *testing.T) {
+		for path, form := range map[string]string{paths.Slot("CA") + "/mode": "/slots/CA/mode", "/sync": "/sync/uploads", paths.Backups: "/backups/file"} {
+			if !links(alice, path) || !strings.Contains(alice.get(path).body, `action="`+form) {
+				t.Errorf("the overview does not lead to the form on %s", path)
+			}
+		}
+		if text := auditor.get("/").text(); strings.Contains(text, "Change the authentication mode") || strings.Contains(text, "Download") {
+			t.Errorf("an auditor is offered a task: %s", text)
+		}
+	})
+
+	t.Run("a problem that only another node knows", func(t *testing.T) {
+		alice.follow(alice.post("/new-application", "name", "ejbca", "kind", "command", "target", "restart-broken", "nodes", "node2"))
+		alice.post("/on/node2/applications/ejbca/restart")
+		eventually(t, "node1 shows the failed restart", func() bool {
+			return strings.Contains(alice.get(paths.Alerts).text(), "Application ejbca was not restarted on node2")
+		})
+		alice.get("/").wants(t, http.StatusOK, "Faulty: node2", "the program is not installed")
+		if !links(alice, "/on/node2/applications/ejbca") {
+			t.Error("the alert does not lead to the application on node2")
+		}
+	})
+}
