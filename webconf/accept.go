@@ -11,10 +11,6 @@ import (
 
 // Keys that cannot travel: people accept that they stay where they are, or replace them.
 
-// stuckRows is how many keys the coverage page offers to accept at once. Each is a change of its own, with its entry in the
-// audit trail.
-const stuckRows = 100
-
 // acceptKey accepts that one key stays where it is.
 func acceptKey(c *call) error {
 	f := c.readForm("accept")
@@ -40,21 +36,24 @@ func reportKeyAgain(c *call) error {
 	return c.done(paths.Key(slot, fp), "The key is reported again where nodes or backups lack it.")
 }
 
-// acceptKeys accepts the ticked keys of the coverage page. Each is named by its fingerprint and its slot.
+// acceptKeys accepts the ticked keys of a list. Each is named by its fingerprint and its slot.
 func acceptKeys(c *call) error {
 	f := c.readForm("accept")
-	keys := f.Values["key"]
+	keys, path, list := f.Values["key"], "/coverage", newCoveragePage
+	if f.text("list") == "/keys" {
+		path, list = "/keys", newKeysPage
+	}
 	if len(keys) == 0 {
 		f.fail("", "Select at least one key.")
 	}
-	if len(keys) > stuckRows {
-		f.fail("", "At most %d keys can be accepted at once.", stuckRows)
+	if len(keys) > coverageRows {
+		f.fail("", "At most %d keys can be accepted at once.", coverageRows)
 	}
 	if f.text("reason") == "" {
 		f.fail("reason", "Enter a reason, so that others can later see why the keys stay there.")
 	}
 	if !f.ok() {
-		return showCoverage(c, f)
+		return c.showKeyList(list, path, f)
 	}
 	for i, name := range keys {
 		fp, slot, _ := strings.Cut(name, " ")
@@ -65,8 +64,8 @@ func acceptKeys(c *call) error {
 			if i > 0 {
 				f.fail("", "%s before that one %s accepted.", words.Plural(i, "key"), map[bool]string{true: "was", false: "were"}[i == 1])
 			}
-			return showCoverage(c, f)
+			return c.showKeyList(list, path, f)
 		}
 	}
-	return c.done("/coverage", fmt.Sprintf("Accepted: %s %s there.", words.Plural(len(keys), "key"), map[bool]string{true: "stays", false: "stay"}[len(keys) == 1]))
+	return c.done(path, fmt.Sprintf("Accepted: %s %s there.", words.Plural(len(keys), "key"), map[bool]string{true: "stays", false: "stay"}[len(keys) == 1]))
 }

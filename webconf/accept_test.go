@@ -65,13 +65,17 @@ func TestAcceptKeys(t *testing.T) {
 	alice.follow(alice.post(path+"/accept", "reason", "made for node1")).wants(t, http.StatusOK, "Accepted: this key stays on node1", "alice", "made for node1", "Report missing copies and backups again")
 	alice.post(path+"/accept", "reason", "again").wants(t, http.StatusUnprocessableEntity, "already accepted")
 
-	alice.get("/coverage").wants(t, http.StatusOK, "Keys that cannot be copied", "stays-2", "node1 Not extractable: it was created", "Accept selected keys")
+	for _, list := range []string{"/keys", "/coverage"} {
+		alice.get(list).has(t, `name="key" value="`+second.Key.Fingerprint+` ca"`, "Accept selected keys")
+		if strings.Contains(vera.get(list).body, "Accept selected keys") {
+			t.Errorf("%s offers an auditor to accept keys", list)
+		}
+	}
+	shown.wants(t, http.StatusOK, "Not extractable: it was created")
 	alice.post("/coverage/accept", "reason", "x").wants(t, http.StatusUnprocessableEntity, "Select at least one key")
 	alice.post("/coverage/accept", "reason", "", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusUnprocessableEntity, "others can later see why the keys stay")
 	alice.post("/coverage/accept", "reason", "made for node1", "key", second.Key.Fingerprint+" ca").wants(t, http.StatusSeeOther)
-	if n := strings.Count(alice.get("/coverage").body, "No package can copy"); n != 1 {
-		t.Errorf("the warning is shown %d times", n)
-	}
+	alice.get("/coverage").wants(t, http.StatusOK, "1 key cannot be copied.")
 
 	c := newSocket(t, a.web)
 	var k coverage.KeyCoverage

@@ -62,6 +62,7 @@ func objectWords(object string) string {
 // and tells whether there are more. The beginning of an act shows up in the row of its end, and by itself
 // only while the act is under way.
 func auditRowsOf(s *cluster.State, f auditlog.Filter, before uint64, limit int) (rows []auditRow, more bool) {
+	f = f.In(s)
 	for i, e := range slices.Backward(s.Audit) {
 		if before > 0 && e.Seq >= before {
 			continue

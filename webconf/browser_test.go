@@ -296,7 +296,7 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 	return []seen{
 		at(first, "status", "/"), at(first, "hsm", "/hsm"), at(first, "protection", "/protection"), at(first, "restart", "/restart"), at(first, "custody", "/custody"), at(first, "activate", "/activate"), at(first, "custodians", "/slots/ManagementCA/custody"), at(first, "slots", "/slots"), at(first, "slot-manual", "/slots/ManagementCA"),
 		at(first, "slot-generated", "/slots/IssuingCA-G2"), at(first, "slot-closed", "/slots/Timestamping"), at(first, "newslot", "/new-slot"), at(first, "slotsync", "/slots/ManagementCA/sync"), at(first, "waiting", "/sync/waiting"),
-		at(first, "coverage", "/coverage"), at(first, "sync", "/sync"), at(first, "newpackage", "/sync?slot=ManagementCA"), at(first, "packages", "/sync/packages"), at(first, "package", paths.Package(made)),
+		at(first, "all-keys", "/keys"), at(first, "coverage", "/coverage"), at(first, "sync", "/sync"), at(first, "newpackage", "/sync?slot=ManagementCA"), at(first, "packages", "/sync/packages"), at(first, "package", paths.Package(made)),
 		at(first, "receipt", paths.Receipt(packageID(t, first, made), "node2")), at(first, "applications", "/applications"), at(first, "application", "/applications/signserver"), at(first, "application-codes", "/applications/ejbca"),
 		at(first, "newapplication", "/new-application"), at(first, "approvals", "/approvals"), at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"), at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "roles", "/roles"), at(first, "cluster", "/cluster"), at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"), at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"), at(first, "audit", "/audit"), at(first, "audit-alerts", "/audit?alerts=1&since=2026-01-01"), at(first, "auditentry", "/audit/5"), at(first, "jobs", "/jobs"), at(first, "backups", "/backups"),
 		at(first, "job-build", paths.Job(lastJob(t, first))), at(first, "account", "/account"), at(first, "notifications", "/notifications"), at(first, "notfound", "/nowhere"),
@@ -321,7 +321,7 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 	list = append(list, seen{"coverage-live", nodes[0].site.URL + "/coverage?text=made", func(c *chromium) {
 		generate(c.t, nodes[0].application(c.t, "ManagementCA"), ecKey("made-while-looking"))
 		eventually(c.t, "the key shows up by itself", func() bool {
-			return evaluate[bool](c, `document.getElementById("live-table").innerText.includes("made-while-looking")`)
+			return evaluate[bool](c, `document.querySelector(".matrix").innerText.includes("made-while-looking")`)
 		})
 	}})
 	list = append(list, seen{"identity-open", nodes[0].site.URL + "/identity", func(c *chromium) {

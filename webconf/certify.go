@@ -24,9 +24,10 @@ import (
 type certifyView struct {
 	issuing.Status
 	CAs       []issuing.CA // that can sign it
-	Uses      []issuing.Use
-	Certify   *form // the form for a new certificate
-	Requested bool  // the pending request was just created
+	Uses      []choice
+	Certify   *form  // the form for a new certificate
+	Requested bool   // the pending request was just created
+	Task      string // the form that is shown: "certify", "import", "sign" or none
 }
 
 // Who signs a certificate, besides the CA keys of the node.
@@ -39,7 +40,7 @@ func certifyPage(c *call) error {
 	if signed := c.QueryParam("signed"); signed != "" {
 		return c.showSigned(signed)
 	}
-	return showCertify(c, nil)
+	return showCertify(c, newForm(c.QueryParam("do"), nil))
 }
 
 func showCertify(c *call, f *form) error { return c.showCertificate(f, false) }
@@ -72,13 +73,40 @@ func openSlots(v *situation.Situation) []string {
 }
 
 func newCertifyPage(st issuing.Status, cas []issuing.CA, f *form, requested bool) page {
-	v := certifyView{Status: st, Uses: issuing.Uses, Requested: requested}
+	v := certifyView{Status: st, Uses: certificateUses(), Requested: requested}
 	v.CAs = slices.DeleteFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.Fingerprint })
 	v.Certify = proposed(st, v.CAs)
+	switch {
+	case f != nil && slices.Contains([]string{"certify", "import", "sign"}, f.Name):
+		v.Task = f.Name
+	case st.Request != nil, st.Missing != "", st.Problem != "":
+		v.Task = "import"
+	case len(st.Chain) == 0:
+		v.Task = "certify"
+	}
 	if sent := f.Of("certify"); sent != nil {
 		v.Certify = sent.filledFrom(v.Certify)
 	}
-	return page{Name: "certify", Title: "Certificate of " + keyTitle(st), Nav: "/coverage", Crumbs: certificateCrumbs(st)[:1], Form: f, Data: v}
+	return page{Name: "certify", Title: "Certificate of " + keyTitle(st), Nav: "/keys", Crumbs: certificateCrumbs(st)[:1], Form: f, Data: v}
+}
+
+// Path is the address of the page.
+func (v certifyView) Path() string { return paths.Certificate(v.Slot, v.Fingerprint) }
+
+// IsCA reports whether the key can sign requests.
+func (v certifyView) IsCA() bool { return len(v.Chain) > 0 && v.Chain[0].CA }
+
+// Serials are what can become of the serial number when a CA certificate is renewed.
+func (certifyView) Serials() []choice {
+	return []choice{{Value: "", Words: "Keep it if certificates are known to name it"}, {Value: "keep", Words: "Keep it"}, {Value: "new", Words: "Use a new one"}}
+}
+
+// certificateUses are what a certificate can be for.
+func certificateUses() (list []choice) {
+	for _, u := range issuing.Uses {
+		list = append(list, choice{Value: u.Name, Words: u.Words})
+	}
+	return list
 }
 
 func keyTitle(st issuing.Status) string {

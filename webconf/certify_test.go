@@ -144,7 +144,7 @@ func TestCertificatesInABrowser(t *testing.T) {
 	c.do(chromedp.Navigate(a.site.URL+"/login"), chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
 		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")), chromedp.Navigate(a.site.URL+path))
 
-	click("#new > summary", "#certify-excluded_names")
+	click(`a[href$="do=certify"]`, "#certify-excluded_names")
 	c.do(chromedp.SendKeys(chromedp.ID("certify-excluded_names"), "secret.example.com"))
 	click("#new button", "#changes")
 	click(`button[name="change"]`, "#certify-excluded_names")
@@ -161,7 +161,7 @@ func TestCertificatesInABrowser(t *testing.T) {
 	if err := os.WriteFile(file, requestNamed(t, "www.example.com"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	click("#sign > summary", "#sign-file")
+	click(`a[href$="do=sign"]`, "#sign-file")
 	c.do(chromedp.SetUploadFiles(chromedp.ID("sign-file"), []string{file}))
 	click("#sign button", "#asked")
 	c.check("certificate-request", twoLooks...)

@@ -82,5 +82,5 @@ func newConfirmPage(v confirmView, back string) page {
 	if v.Back, v.Replaces = back, issuing.NoCertificate; v.Before != nil {
 		v.Replaces = v.Before.SHA256
 	}
-	return page{Name: "certconfirm", Title: "Confirm change of certificate", Nav: "/coverage", Crumbs: []crumb{{"Certificate", back}}, Data: v}
+	return page{Name: "certconfirm", Title: "Confirm change of certificate", Nav: "/keys", Crumbs: []crumb{{"Certificate", back}}, Data: v}
 }

@@ -30,7 +30,7 @@ func newPreviewPage(st issuing.Status, plan issuing.Plan, f *form, sign string) 
 			v.Fields = append(v.Fields, given{name, f.Value(name)}) // also if empty, which removes
 		}
 	}
-	return page{Name: "certpreview", Title: "Review certificate", Nav: "/coverage", Crumbs: certificateCrumbs(st), Data: v}
+	return page{Name: "certpreview", Title: "Review certificate", Nav: "/keys", Crumbs: certificateCrumbs(st), Data: v}
 }
 
 // certificateCrumbs lead to a page below that of a key's certificate.

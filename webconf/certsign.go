@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // A CA key signs the request of another machine: read the request, choose what to issue, review, sign.
@@ -17,11 +18,11 @@ import (
 type signView struct {
 	issuing.Status
 	Asked issuing.Asked
-	Uses  []issuing.Use
+	Uses  []choice
 }
 
 func newSignPage(st issuing.Status, asked issuing.Asked, f *form) page {
-	return page{Name: "certsign", Title: "Sign certificate request", Nav: "/coverage", Crumbs: certificateCrumbs(st), Form: f, Data: signView{st, asked, issuing.Uses}}
+	return page{Name: "certsign", Title: "Sign certificate request", Nav: "/keys", Crumbs: certificateCrumbs(st), Form: f, Data: signView{st, asked, certificateUses()}}
 }
 
 // readSignForm reads a form with a request as a file or as text, and leaves it there in PEM.
@@ -148,7 +149,7 @@ func signRequest(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.show(newSignedPage(st, signed))
+	return c.show(newSignedPage(c.look(), st, signed))
 }
 
 // showSigned shows one of the last certificates that the key has signed.
@@ -162,14 +163,29 @@ func (c *call) showSigned(sha256 string) error {
 	if err != nil {
 		return err
 	}
-	return c.show(newSignedPage(st, issuing.Signed{Chain: kept.ChainPEM, SHA256: kept.SHA256, Plan: issuing.Plan{Subject: kept.Subject, Until: kept.Until}}))
+	return c.show(newSignedPage(c.look(), st, issuing.Signed{Chain: kept.ChainPEM, SHA256: kept.SHA256, Plan: issuing.Plan{Subject: kept.Subject, Until: kept.Until}}))
 }
 
 type signedView struct {
 	issuing.Status
 	Signed issuing.Signed
+	For    []signedFor
 }
 
-func newSignedPage(st issuing.Status, signed issuing.Signed) page {
-	return page{Name: "certsigned", Title: "Signed certificate", Nav: "/coverage", Crumbs: certificateCrumbs(st), Data: signedView{st, signed}}
+// signedFor is a key of this cluster that a signed certificate is for.
+type signedFor struct {
+	Slot, Name string
+	Import     string // where the certificate is posted
+}
+
+func newSignedPage(s *situation.Situation, st issuing.Status, signed issuing.Signed) page {
+	v, fingerprint := signedView{Status: st, Signed: signed}, signed.Key()
+	for i := range s.Coverage {
+		if k := &s.Coverage[i]; k.Key.Fingerprint == fingerprint {
+			if node := activeOn(s, k.Slot, k.Holders); node != "" {
+				v.For = append(v.For, signedFor{k.Slot, situation.KeyName(k.Key), pathOn(s.Node, node, paths.Certificate(k.Slot, fingerprint)+"/import")})
+			}
+		}
+	}
+	return page{Name: "certsigned", Title: "Signed certificate", Nav: "/keys", Crumbs: certificateCrumbs(st), Data: v}
 }

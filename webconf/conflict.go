@@ -80,7 +80,7 @@ func conflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *form) pag
 	default:
 		title = "Two keys with the ID " + k.ID
 	}
-	return page{Name: "conflict", Title: title, Nav: "/coverage", Form: f, Data: v}
+	return page{Name: "conflict", Title: title, Nav: "/keys", Form: f, Data: v}
 }
 
 func newConflictSide(s *situation.Situation, k coverage.KeyConflict, i int) conflictSide {
@@ -95,7 +95,7 @@ func newConflictSide(s *situation.Situation, k coverage.KeyConflict, i int) conf
 		if copy.Label != cmp.Or(k.Label, "\x00") && copy.ID != cmp.Or(k.ID, "\x00") {
 			continue
 		}
-		v.Where = append(v.Where, conflictHolder{copy.Node, s.State.Nodes[copy.Node].WebURL + v.Path})
+		v.Where = append(v.Where, conflictHolder{copy.Node, paths.On(copy.Node, v.Path)})
 		if copy.Node == s.Node {
 			v.Name = cmp.Or(copy.Label, copy.ID)
 		}

@@ -91,7 +91,7 @@ func settleConflicts(t *testing.T, nodes []*appliance, alice, vera *browser) {
 			t.Errorf("%s does not lead to the conflict: %s", from, r.text())
 		}
 	}
-	alice.get(path).wants(t, http.StatusOK, "Two keys with the label twin", "Why no key was overwritten", "Rename the key on node1", "This is the last copy", "Open the page on node2")
+	alice.get(path).wants(t, http.StatusOK, "Two keys with the label twin", "if you are not sure, rename one", "Rename the key on node1", "This is the last copy", "Open the page on node2")
 	alice.get(paths.Conflict("ca", theirs, mine)).wants(t, http.StatusOK, "Rename the key on node1")
 	alice.get(paths.Conflict("ca", mine, mine)).wants(t, http.StatusConflict, "Name two different keys")
 	alice.get(paths.Conflict("ca", mine, "ffff")).wants(t, http.StatusNotFound)

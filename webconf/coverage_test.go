@@ -24,29 +24,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
-// TestCoverageView: filters and pages.
-func TestCoverageView(t *testing.T) {
-	v := plainSituation(3, 5, 250)
-	v.Coverage[7].Nodes["node2"] = coverage.Missing
-	for _, c := range []struct {
-		filter        situation.KeyFilter
-		page          int
-		matches, rows int
-	}{
-		{situation.KeyFilter{}, 1, 250, 100}, {situation.KeyFilter{}, 3, 250, 50}, {situation.KeyFilter{}, 99, 250, 50}, {situation.KeyFilter{}, 0, 250, 100},
-		{situation.KeyFilter{Slot: "Slot01"}, 1, 50, 50}, {situation.KeyFilter{Show: situation.ShowGaps}, 1, 1, 1}, {situation.KeyFilter{Text: "KEY-008"}, 1, 1, 1},
-		{situation.KeyFilter{Text: v.Coverage[7].Key.Fingerprint[:62]}, 1, 250, 100}, {situation.KeyFilter{Text: words.Grouped(v.Coverage[7].Key.Fingerprint)}, 1, 1, 1}, {situation.KeyFilter{Text: "nothing"}, 1, 0, 0},
-	} {
-		got := newCoverageView(v, c.filter, c.page)
-		if got.Matches != c.matches || len(got.Rows) != c.rows {
-			t.Errorf("%+v page %d: %d matches, %d rows; want %d, %d", c.filter, c.page, got.Matches, len(got.Rows), c.matches, c.rows)
-		}
-	}
-	if got := sources(v); len(got) != 1 || got[0] != v.Coverage[7].Slot {
-		t.Errorf("packages can be made from %v", got)
-	}
-}
-
 // keyPages are the pages of a key: with nothing beside it, and with certificates that differ.
 func keyPages(v *situation.Situation, text string) []page {
 	k := v.Coverage[0]
@@ -63,7 +40,7 @@ func keyPages(v *situation.Situation, text string) []page {
 	accepted.Stays, accepted.Accepted = true, &cluster.Acceptance{Slot: k.Slot, Key: k.Key.Fingerprint, Nodes: []string{"node1"}, Time: v.Now, By: "account/" + text, Reason: text}
 	var list []page
 	for _, d := range []coverage.KeyDetails{plain, full, stuck, accepted} {
-		list = append(list, page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/coverage", Crumbs: []crumb{{text, "/coverage"}}, Data: newKeyView(waitingFor(v, d), d)})
+		list = append(list, page{Name: "key", Title: "Key", Form: failed("accept", text), Nav: "/keys", Data: newKeyView(waitingFor(v, d), d)})
 	}
 	return list
 }
@@ -108,7 +85,7 @@ func TestCoverageSizes(t *testing.T) {
 				v.Coverage[i].Nodes[n], v.Coverage[i].Reasons[n], v.Coverage[i].Lacking[n] = coverage.Missing, strings.Repeat("why ", 30), v.Now
 			}
 		}
-		p := page{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 2)}
+		p := matrixOf(v)
 		p.surround(v, p, p.Nav)
 		html, err := views.draw(p)
 		if err != nil {

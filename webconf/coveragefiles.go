@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/keylist"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -28,7 +29,7 @@ func coverageJSON(c *call) error {
 	}
 	s := c.look()
 	c.attached("application/json", "json", s)
-	return c.JSON(http.StatusOK, f.Of(s.Coverage))
+	return c.JSON(http.StatusOK, keylist.Select(s, f).Coverage())
 }
 
 // coverageCSV is what the page shows, for spreadsheets.
@@ -40,7 +41,7 @@ func coverageCSV(c *call) error {
 	s := c.look()
 	c.attached("text/csv; charset=utf-8", "csv", s)
 	c.Response().WriteHeader(http.StatusOK)
-	return writeCoverage(csv.NewWriter(c.Response()), s.Names(), f.Of(s.Coverage))
+	return writeCoverage(csv.NewWriter(c.Response()), s.Names(), keylist.Select(s, f).Coverage())
 }
 
 func writeCoverage(w *csv.Writer, names []string, list []coverage.KeyCoverage) error {

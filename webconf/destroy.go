@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -46,7 +47,7 @@ func destroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *form) page
 	if d, ordered := s.State.Destruction(k.Slot, k.Key.Fingerprint); ordered {
 		v.Ordered = &d
 	}
-	return page{Name: "destroy", Title: "Destroy " + v.Name, Nav: "/coverage", Form: f, Data: v,
+	return page{Name: "destroy", Title: "Destroy " + v.Name, Nav: "/keys", Form: f, Data: v,
 		Crumbs: []crumb{{"Key " + v.Name, paths.Key(k.Slot, k.Key.Fingerprint)}}}
 }
 
@@ -61,7 +62,7 @@ func destroyKey(c *call) error {
 		if err := c.m.Keys.Destroy(c.Request().Context(), c.actor, d.Slot, d.Key.Fingerprint, d.Key.Label, f.text("reason")); err != nil {
 			return err
 		}
-		return c.done("/coverage/destroyed", fmt.Sprintf("Every node destroys its copy of the key %s as soon as its slot is open.", name))
+		return c.done("/coverage/destroyed", fmt.Sprintf("Every node destroys its copy of the key %s as soon as its slot is active.", name))
 	})
 }
 
@@ -72,5 +73,19 @@ func (f frame) SlotActive(slot, node string) bool {
 
 // destroyedPage lists the keys that are destroyed everywhere, and the word of each node.
 func destroyedPage(c *call) error {
-	return c.show(page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage/destroyed", Data: c.m.Keys.Destroyed()})
+	r, err := c.listing("/coverage/destroyed")
+	if err != nil {
+		return err
+	}
+	return c.show(newDestroyedPage(r, c.m.Keys.Destroyed()))
+}
+
+func newDestroyedPage(r listing.Request, all []cluster.Destruction) page {
+	type column = listing.Column[cluster.Destruction]
+	list := listing.New(r, all, coverageRows,
+		column{Title: "Key", Key: "key", Compare: func(a, b cluster.Destruction) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
+		column{Title: "Slot", Key: "slot", Compare: func(a, b cluster.Destruction) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Ordered", Key: "time", Compare: func(a, b cluster.Destruction) int { return a.Time.Compare(b.Time) }},
+		column{Title: "State", Key: "state", Compare: func(a, b cluster.Destruction) int { return b.Open() - a.Open() }})
+	return page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage/destroyed", Live: true, Data: list}
 }

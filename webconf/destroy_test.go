@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -26,7 +27,7 @@ func destroyPages(v *situation.Situation, text string) (list []page) {
 	ordered.Data = data
 	list = append(list, ordered)
 	for _, all := range [][]cluster.Destruction{{d, {Slot: "b", Key: cluster.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
-		list = append(list, page{Name: "destroyed", Title: "Destroyed keys", Nav: "/coverage", Data: all})
+		list = append(list, newDestroyedPage(listing.Request{}, all))
 	}
 	return list
 }

@@ -18,31 +18,35 @@ const importKeyScript = "importkey.js"
 
 // The page that imports a private key. Its script wraps the key for the HSM, so the server never has it in plaintext.
 type importKeyView struct {
-	Slot, Node      string
-	Transport       string   // the key for which it is wrapped, base64
-	Fields          []string // that the script fills in
-	MaxCertificates int      // bytes of PEM
-	Kinds           []choice // what the key can be for
-	Escrow          bool     // it can be kept in escrow, too
+	keyForm
+	Transports      map[string]string // by slot: the key for which it is wrapped, base64
+	Fields          []string          // that the script fills in
+	MaxCertificates int               // bytes of PEM
 }
 
 // keyFileFields are filled in by the script. The page is never shown with them again.
 var keyFileFields = []string{"ephemeral", "package_key", "blob", "public", "certificates", "others"}
 
-func importKeyPage(c *call) error { return showImportKey(c, newForm("key", nil)) }
-
-func showImportKey(c *call, f *form) error {
-	slot := c.Param("label")
-	transport, err := c.m.Issuing.Receiver(c.Request().Context(), slot)
-	if err != nil {
-		return err
-	}
-	return c.show(newImportKeyPage(c.m.State(), slot, c.m.Name(), transport, f))
+func importKeyPage(c *call) error {
+	return showImportKey(c, newForm("key", map[string]string{"slot": c.QueryParam("slot")}))
 }
 
-func newImportKeyPage(s *cluster.State, slot, node string, transport []byte, f *form) page {
-	return page{Name: "importkey", Title: "Import private key into " + slot, Nav: "/slots", Crumbs: []crumb{{"Slot " + slot, paths.Slot(slot)}}, Form: f, Script: importKeyScript,
-		Data: importKeyView{slot, node, base64.StdEncoding.EncodeToString(transport), keyFileFields, maxKeyCertificates, importKinds(s.Slots[slot], f.Value("use")), s.Escrow.ActiveMaster() != ""}}
+func showImportKey(c *call, f *form) error {
+	transports := map[string]string{}
+	return c.showKeyForm("import-key", f, func(slot string) error {
+		key, err := c.m.Issuing.Receiver(c.Request().Context(), slot)
+		transports[slot] = base64.StdEncoding.EncodeToString(key)
+		return err
+	}, func(k keyForm) page { return newImportKeyPage(c.m.State(), k, transports, f) })
+}
+
+func newImportKeyPage(s *cluster.State, k keyForm, transports map[string]string, f *form) page {
+	k.Kinds = k.kinds(s, func(slot cluster.Slot) []choice { return importKinds(slot, f.Value("use")) })
+	p := k.page("importkey", "Import key", f, importKeyView{k, transports, keyFileFields, maxKeyCertificates})
+	if p.Guide = "import-a-key-in-the-browser"; len(k.Slots) > 0 {
+		p.Script = importKeyScript
+	}
+	return p
 }
 
 // importKinds are what an imported key can be for. The first choice leaves that to its certificate.
@@ -56,8 +60,11 @@ func importKinds(slot cluster.Slot, chosen string) []choice {
 }
 
 func importKey(c *call) error {
-	slot := c.Param("label")
 	f := c.readForm("key", keyFileFields...)
+	slot := c.slotOfKey(f)
+	if !f.ok() {
+		return showImportKey(c, f)
+	}
 	b := issuing.BroughtKey{NewKey: issuing.NewKey{Label: f.text("label"), Kind: f.text("use"), Escrow: f.text("escrow") != ""}}
 	for name, to := range map[string]*[]byte{"ephemeral": &b.Ephemeral, "package_key": &b.PackageKey, "blob": &b.Blob, "public": &b.Public} {
 		var err error

@@ -133,14 +133,14 @@ func TestImportKeyInABrowser(t *testing.T) {
 	c.quiet("import")
 }
 
-// An importPage is the page "Import private key" in a browser.
+// An importPage is the page "Import key" in a browser.
 type importPage struct {
 	*chromium
 	files keyFiles
 	url   string
 }
 
-const importButton = "form[data-transport] button:enabled"
+const importButton = "form[data-max-certificates] button:enabled"
 
 func (p importPage) open() { p.do(chromedp.Navigate(p.url)) }
 
@@ -179,7 +179,7 @@ func (p importPage) read(file, password string) reading {
 	p.t.Helper()
 	p.fill(file, password, "label", "")
 	return evaluate[reading](p.chromium, `new Promise((resolve) => {
-		const form = document.querySelector("form[data-transport]"), button = form.querySelector("button");
+		const form = document.querySelector("form[data-max-certificates]"), button = form.querySelector("button");
 		const watch = new MutationObserver(() => {
 			const problem = form.querySelector("[role=alert]:not([hidden])");
 			if (problem) done({field: document.activeElement.id, problem: problem.innerText});

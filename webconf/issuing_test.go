@@ -33,13 +33,14 @@ func issuingPages(v *situation.Situation, text string) []page {
 	refused.fail("signer", "%s", text)
 	brought := failed("import", text)
 	brought.fail("file", "%s", text)
+	here, both := keyForm{Slot: "Slot01", Node: v.Node, Slots: []string{"Slot01"}}, keyForm{Node: text, Slots: []string{"Slot01", text}, Others: []otherSlot{{text, text, "/new-key"}, {Label: text}}, Escrow: true}
 	return append(recordPages(v.Now, text), []page{
-		newKeyForm(v, "Slot01", []issuing.KeyType{{Name: "ec-p256", Words: "EC P-256"}, {Name: text, Words: text}}, newForm("key", map[string]string{"certificate": "yes"})),
-		newKeyForm(v, text, nil, failed("key", text)),
-		newImportKeyPage(v.State, "Slot01", v.Node, []byte("point"), newForm("key", nil)), newImportKeyPage(v.State, text, text, []byte(text), failed("key", text)),
+		newKeyForm(v.State, here, []issuing.KeyType{{Name: "ec-p256", Words: "EC P-256"}, {Name: text, Words: text}}, newForm("key", map[string]string{"certificate": "yes"})),
+		newKeyForm(v.State, both, nil, failed("key", text)), newKeyForm(v.State, keyForm{}, nil, newForm("key", nil)),
+		newImportKeyPage(v.State, here, map[string]string{"Slot01": "point"}, newForm("key", nil)), newImportKeyPage(v.State, both, map[string]string{"Slot01": "point", text: text}, failed("key", text)),
 		newCertifyPage(key, cas, nil, false), newCertifyPage(done, nil, nil, true), newCertifyPage(key, nil, refused, false), newCertifyPage(done, cas, brought, false),
 		newCertifyPage(ca, nil, failed("sign", text), false), newSignPage(ca, issuing.Asked{PEM: text, Parts: parts}, failed("sign", text)),
-		newPreviewPage(ca, plan, proposed(ca, cas), "/sign"), newSignedPage(ca, issuing.Signed{Chain: text, SHA256: "0b", Plan: plan}),
+		newPreviewPage(ca, plan, proposed(ca, cas), "/sign"), newSignedPage(v, ca, issuing.Signed{Chain: text, SHA256: "0b", Plan: plan}),
 	}...)
 }
 
@@ -79,8 +80,8 @@ func TestKeyFromThePage(t *testing.T) {
 	b.post("/slots/CA/new-key", "label", "root", "id", "xyz").wants(t, http.StatusUnprocessableEntity, "hexadecimal")
 	made := b.post("/slots/CA/new-key", "label", `=Wurzel "Süd", 1`, "type", "ec-p384", "certificate", "yes")
 	root := made.location()
-	b.follow(made).wants(t, http.StatusOK, "The key =Wurzel &#34;Süd&#34;, 1 was created on node1.", "Complete this")
-	b.get("/slots/CA").wants(t, http.StatusOK, "Complete this")
+	b.follow(made).wants(t, http.StatusOK, "The key =Wurzel &#34;Süd&#34;, 1 was created on node1.", "Certificate needed")
+	b.get("/slots/CA").wants(t, http.StatusOK, "Certificate needed")
 	b.get("/alerts").wants(t, http.StatusOK, "has no certificate yet")
 	b.post(root, "use", "ca", "signer", "self", "common_name", strings.Repeat("x", 300)).wants(t, http.StatusUnprocessableEntity, "300 characters; certificates allow 64")
 	b.follow(b.post(root, "use", "ca", "signer", "self", "common_name", "Root CA")).wants(t, http.StatusOK, "The certificate was created.", "itself (self-signed)")
@@ -90,7 +91,7 @@ func TestKeyFromThePage(t *testing.T) {
 	}
 
 	server := b.post("/slots/CA/new-key", "label", "tls", "certificate", "yes").location()
-	ca := regexp.MustCompile(`<option value="([0-9a-f]{64})"`).FindStringSubmatch(b.get(server).body)
+	ca := regexp.MustCompile(`name="signer" value="([0-9a-f]{64})"`).FindStringSubmatch(b.get(server).body)
 	if len(ca) == 0 {
 		t.Fatal("the root is not offered as issuer")
 	}

@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/keylist"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
-// keylessPage is the coverage page where node1 has n certificates without a key in Slot01.
+// keylessPage is the list of certificates where node1 has n certificates without a key in Slot01.
 func keylessPage(v *situation.Situation, text string, n int) page {
 	inv := cluster.Inventory{Reported: v.Now, Keyless: cluster.Objects{Held: map[string]cluster.Datum{}}}
 	for i := range n {
@@ -20,10 +21,10 @@ func keylessPage(v *situation.Situation, text string, n int) page {
 	state, with := *v.State, *v
 	state.Keys, with.State = maps.Clone(state.Keys), &state
 	state.Keys["Slot01"] = map[string]cluster.Inventory{"node1": inv, "node2": {Reported: v.Now}}
-	return page{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(&with, situation.KeyFilter{}, 1)}
+	return newCertificatesPage(&with, asking(situation.KeyFilter{Show: keylist.ShowKeyless}, "", 1))
 }
 
-// TestKeylessPage: the coverage page lists certificates without a key, also where there is no key at all.
+// TestKeylessPage: the list of certificates lists certificates without a key, also where there is no key at all.
 func TestKeylessPage(t *testing.T) {
 	files, err := newStatic()
 	if err != nil {
@@ -34,14 +35,14 @@ func TestKeylessPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := plainSituation(2, 1, 0)
-	p := keylessPage(v, "partner", maxKeylessRows+2)
+	p := keylessPage(v, "partner", coverageRows+2)
 	p.may = func(cluster.Permission, string) bool { return true }
 	p.surround(v, p, p.Nav)
 	html, err := views.draw(p)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"CN=partner", "does not copy certificates without a key", "add the certificate on node2", "2 more are listed by"} {
+	for _, want := range []string{"CN=partner", "does not copy certificates without a key", "add the certificate on node2", "1 to 100 of 102"} {
 		if !strings.Contains(string(html), want) {
 			t.Errorf("the page does not say %q", want)
 		}

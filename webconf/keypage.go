@@ -2,14 +2,19 @@ package webconf
 
 import (
 	"context"
+	"encoding/hex"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/keylist"
+	"github.com/keyferry/keyferry/internal/p11uri"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
@@ -17,18 +22,20 @@ type keyView struct {
 	Key     coverageRow
 	Details coverage.KeyDetails
 	Now     time.Time
+	Holder  string // a node on which the key can be used now, this one if possible; empty if there is none
 	Node    string // this one
-	Here    bool   // it holds the key
 	Named   bool   // the key has not the same label and ID on all nodes
 	Decide  []situation.Decision
-	Tasks   []issuing.Task // about its certificate
+	Cert    keylist.Certified
 	Request *issuing.PendingRequest
 	Escrow  bool // it can be taken into escrow here
 
 	BackedUp backedup.Fallback
 	Sealing  string // what it waits for before it is sealed
 
-	Access whocan.Answer
+	Access  whocan.Answer
+	History []keylist.Event
+	URI     string // empty if this node does not know the names on the token
 }
 
 // Acceptable reports whether a person can accept that the key stays in its HSM.
@@ -56,18 +63,19 @@ func showKey(c *call, f *form) error {
 		return err
 	}
 	v := newKeyView(c.look(), d)
+	v.URI = keyURI(d, c.m.Slots.TokenLabel(d.Slot), v.Node)
 	if v.Request, err = c.pendingRequest(); err != nil {
 		return err
 	}
-	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/coverage", Form: f, Data: v})
+	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/keys", Live: true, Form: f, Data: v})
 }
 
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
-	v := keyView{Key: newCoverageRow(s, d.KeyCoverage), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint), Tasks: s.TasksOf(d.Slot, d.Key.Fingerprint)}
+	v := keyView{Key: newCoverageRow(s, keyStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
+	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), activeOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = backedup.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
 	v.Access = s.WhoCan().Key(d.Slot, d.Key.Fingerprint)
 	for _, copy := range d.Copies {
-		v.Here = v.Here || copy.Node == s.Node
 		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == cluster.PrivateKey && s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != cluster.UseEscrow
 		v.Named = v.Named || copy.Label != d.Key.Label || copy.ID != d.Key.ID
 	}
@@ -82,4 +90,32 @@ func (v keyView) Copy(name string) coverage.KeyCopy {
 		}
 	}
 	return coverage.KeyCopy{}
+}
+
+// CertificatePath is the address of the key's certificate page, on a node that can read the certificate. It is empty if there is none.
+func (v keyView) CertificatePath() string {
+	if v.Holder == "" || v.Key.Key.Class != cluster.PrivateKey {
+		return ""
+	}
+	return pathOn(v.Node, v.Holder, paths.Certificate(v.Key.Slot, v.Key.Key.Fingerprint))
+}
+
+// keyURI returns the PKCS#11 URI of a node's copy of a key. It has the label only if that was read from the token, because the cluster
+// lists labels in a form for people.
+func keyURI(d coverage.KeyDetails, token, node string) string {
+	i := slices.IndexFunc(d.Copies, func(c coverage.KeyCopy) bool { return c.Node == node })
+	if i < 0 {
+		return ""
+	}
+	u := p11uri.URI{Token: token, Object: d.OwnLabel, Type: "private"}
+	if d.Key.Class == cluster.SecretKey {
+		u.Type = "secret-key"
+	}
+	if id, err := hex.DecodeString(d.Copies[i].ID); err == nil { // a very long one is shortened
+		u.ID = string(id)
+	}
+	if u.ID == "" && u.Object == "" {
+		return ""
+	}
+	return u.String()
 }

@@ -63,8 +63,9 @@ const (
 
 	// Rows of one page: what people scroll through, and what a browser draws at once.
 	coverageRows = 100
-	mostColumns  = 8 // nodes of the matrix; with more of them, only those that lack a key are named
-	mostLacks    = 5 // of those nodes in one row
+	historyRows  = 15 // of a key
+	mostColumns  = 8  // nodes of the matrix; with more of them, only those that lack a key are named
+	mostLacks    = 5  // of those nodes in one row
 	auditRows    = 50
 	plannedRows  = 200 // keys to choose from for a package
 	mostPackages = 10  // on the page where they are made; packageRows where all are listed

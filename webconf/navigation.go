@@ -27,9 +27,11 @@ var menu = []section{
 		{"Overview", "/", "overview", "console", cluster.MayView},
 	}},
 	{"Keys", "key", []tab{
+		{"All keys", "/keys", "keys", "keys-and-certificates", cluster.MayView},
 		{"Coverage", "/coverage", "coverage", "key-coverage", cluster.MayView},
+		{"Certificates", "/certificates", "certificates", "keys-and-certificates#renew-a-certificate", cluster.MayView},
 		{"Synchronization", "/sync", "sync", "synchronize-keys", cluster.MayView},
-		{"Destroyed", "/coverage/destroyed", "destroyed", "keys-and-certificates", cluster.MayView},
+		{"Destroyed", "/coverage/destroyed", "destroyed", "key-coverage#remove-or-destroy-a-key", cluster.MayView},
 	}},
 	{"Slots", "slots", []tab{
 		{"Slots", "/slots", "slots", "slots-and-codes", cluster.MayView},

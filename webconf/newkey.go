@@ -9,39 +9,35 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // The form by which a key is created in a slot.
 
 type createKeyView struct {
-	Slot   string
-	Node   string
-	Types  []issuing.KeyType // that the HSM can create
-	Travel string            // what becomes of the key on the other nodes
-	Kinds  []choice          // what the key can be for
-	Escrow bool              // it can be kept in escrow, too
+	keyForm
+	Types []choice // that the HSMs of the slots can create
 }
 
 func newKeyPage(c *call) error {
-	return showNewKey(c, newForm("key", map[string]string{"certificate": "yes"}))
+	return showNewKey(c, newForm("key", map[string]string{"certificate": "yes", "slot": c.QueryParam("slot")}))
 }
 
 func showNewKey(c *call, f *form) error {
-	slot := c.Param("label")
-	types, err := c.m.Issuing.Types(c.Request().Context(), slot)
-	if err != nil {
+	var types []issuing.KeyType
+	return c.showKeyForm("new-key", f, func(slot string) error {
+		some, err := c.m.Issuing.Types(c.Request().Context(), slot)
+		types = append(types, some...)
 		return err
-	}
-	return c.show(newKeyForm(c.look(), slot, types, f))
+	}, func(k keyForm) page { return newKeyForm(c.m.State(), k, types, f) })
 }
 
-func newKeyForm(s *situation.Situation, slot string, types []issuing.KeyType, f *form) page {
-	if f.Value("type") == "" {
-		f.Values.Set("type", issuing.DefaultType)
+func newKeyForm(s *cluster.State, k keyForm, types []issuing.KeyType, f *form) page {
+	v := createKeyView{keyForm: k}
+	v.Kinds = k.kinds(s, func(slot cluster.Slot) []choice { return keyKinds(slot, cluster.NewKeyUse, f.Value("use")) })
+	for _, t := range types {
+		v.Types = addChoice(v.Types, choice{Value: t.Name, Words: t.Words, Chosen: t.Name == issuing.DefaultType})
 	}
-	return page{Name: "newkey", Title: "Create key in " + slot, Nav: "/slots", Crumbs: []crumb{{"Slot " + slot, paths.Slot(slot)}}, Form: f,
-		Data: createKeyView{slot, s.Node, types, newKeyTravels(s.State, slot), keyKinds(s.State.Slots[slot], cluster.NewKeyUse, f.Value("use")), s.State.Escrow.ActiveMaster() != ""}}
+	return k.page("newkey", "Create key", f, v)
 }
 
 // newKeyTravels says how a new key gets to the other nodes; empty where there are none.
@@ -59,8 +55,11 @@ func newKeyTravels(s *cluster.State, slot string) string {
 }
 
 func createKey(c *call) error {
-	slot := c.Param("label")
 	f := c.readForm("key")
+	slot := c.slotOfKey(f)
+	if !f.ok() {
+		return showNewKey(c, f)
+	}
 	c.patience(createTime)
 	n := issuing.NewKey{Type: f.text("type"), Label: f.text("label"), ID: f.text("id"), Kind: f.text("use"), Decrypt: f.text("decrypt") != "", Uncertified: f.text("certificate") == "", Escrow: f.text("escrow") != ""}
 	made, err := c.m.Issuing.Create(c.Request().Context(), c.actor, slot, n)

@@ -98,9 +98,6 @@ func plainPages(v *situation.Situation, text string) []page {
 	list := []page{
 		{Name: "overview", Title: "Overview", Nav: "/", Data: newOverviewView(v, v.Alerts())},
 		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: newAlertsView(v, v.Alerts())},
-		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 2)},
-		{Name: "coverage", Title: "Key coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{Slot: "Slot01", Show: situation.ShowGaps, Node: "node2", Text: text}, 1)},
-		keylessPage(v, text, 2),
 		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditlog.Filter{}, 0, coveringOf(nil))},
 		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditlog.Filter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text)))},
 		{Name: "applications", Title: "Applications", Nav: "/applications", Data: newApplicationsView(v)},
@@ -138,6 +135,7 @@ func plainPages(v *situation.Situation, text string) []page {
 		list = append(list, page{Name: "application", Title: name, Nav: "/applications", Form: f, Data: data})
 		break
 	}
+	list = append(list, keyListPages(v, text)...)
 	if len(v.Coverage) > 0 {
 		list = append(list, keyPages(v, text)...)
 	}

@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -49,15 +50,14 @@ func TestOneToken(t *testing.T) {
 		page page
 		says []string
 	}{
-		{page{Name: "coverage", Nav: "/coverage", Data: newCoverageView(v, situation.KeyFilter{}, 1)}, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell.", "one copy on node1 and node2",
-			"2 keys exist only on the token that node1 and node2 see.", "Copy them to a node with another HSM"}},
+		{matrixOf(v), []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell.", "One copy on node1 and node2"}},
 		{page{Name: "key", Nav: "/coverage", Data: newKeyView(v, coverage.KeyDetails{KeyCoverage: v.Coverage[0]})}, []string{"If that HSM fails now"}},
 		{page{Name: "key", Nav: "/coverage", Data: escrowed}, []string{"If that HSM fails now, the key can be recovered from escrow"}},
 		{conflict, []string{"node1 and node2 see the same token: this is one copy, as far as Keyferry can tell. No other token has this key. Once removed, it cannot be restored from a stored backup or from escrow.", "<b>node2 sees the same token</b>, so the key is also removed there.", "so the key is also renamed there"}},
 		{slotToken(v, "Slot01", nil), []string{"node2 sees the same token</b>"}},
 		{slotFormPage(v, "Slot01", "code", nil), []string{"node1 and node2 see the same token.", "until somebody enters the new code there"}},
 		{slotFormPage(v, "Slot01", "mode", nil), []string{"would be locked out by a code that only node1 has"}},
-		{page{Name: "coverage", Nav: "/coverage", Data: newCoverageView(cloud, situation.KeyFilter{}, 1)}, []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
+		{matrixOf(cloud), []string{"node1 and node2 see the same token, and its HSM copies the keys itself."}},
 		{page{Name: "key", Nav: "/coverage", Data: newKeyView(cloud, coverage.KeyDetails{KeyCoverage: cloud.Coverage[0]})}, []string{"The HSMs copy this key themselves.", "only the HSMs know how many copies there are"}},
 		{slotMain(cloud, "Slot01"), []string{"The HSMs copy keys themselves."}},
 		{slotToken(cloud, "Slot01", nil), []string{"and its HSM copies the keys itself"}},
@@ -75,9 +75,9 @@ func TestOneToken(t *testing.T) {
 				t.Errorf("the page %s does not say: %s", c.page.Name, text)
 			}
 		}
-		if strings.Contains(string(html), "Any one node can fail") {
-			t.Errorf("the page %s says that no key can be lost", c.page.Name)
-		}
+	}
+	if said := fmt.Sprint(v.AloneProblems()); !strings.Contains(said, "the token that node1 and node2 see") || !strings.Contains(said, "Copy them to a node with another HSM") {
+		t.Errorf("the alert is %s", said)
 	}
 	if list := (situation.KeyFilter{Show: situation.ShowAlone, Node: "node2"}).Of(v.Coverage); len(list) != 2 {
 		t.Errorf("on the token of node2 alone: %d keys", len(list))

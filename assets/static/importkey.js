@@ -2,7 +2,7 @@
 // certificates into the form. The fields for the file and its password have no name, so they are never sent.
 "use strict";
 
-const form = document.querySelector("form[data-transport]");
+const form = document.querySelector("form[data-max-certificates]");
 const button = form.querySelector("button");
 const status = form.querySelector("[role=status]");
 const inputs = { file: document.getElementById("key-file"), password: document.getElementById("key-password") };
@@ -32,7 +32,7 @@ const start = ([{ readFile }, { carry }, { Refusal, fromBase64, toBase64 }]) => 
     if (chain.length > Number(form.dataset.maxCertificates)) {
       throw new Refusal(`The file contains ${certificates.length} certificates, which is too many. Export the key with its own chain only.`);
     }
-    for (const [name, value] of Object.entries(await carry(fromBase64(form.dataset.transport), key))) form.elements[name].value = toBase64(value);
+    for (const [name, value] of Object.entries(await carry(fromBase64(form.elements.slot.selectedOptions[0].dataset.transport), key))) form.elements[name].value = toBase64(value);
     form.elements.certificates.value = chain;
     form.elements.others.value = others;
   };

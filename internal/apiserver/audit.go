@@ -31,7 +31,7 @@ func listAuditEntries(c *call, q api.ListAuditEntriesRequest) ([]cluster.Entry, 
 	if err != nil {
 		return nil, err
 	}
-	entries := []cluster.Entry{}
+	entries, filter := []cluster.Entry{}, filter.In(c.m.State())
 	for _, e := range slices.Backward(c.m.State().Audit) {
 		if q.Before != 0 && e.Seq >= q.Before || !filter.Matches(e, "") {
 			continue

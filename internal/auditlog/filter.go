@@ -23,6 +23,8 @@ type Filter struct {
 	Alerts bool // only security alerts
 	Since  time.Time
 	Until  time.Time
+
+	transfers *transfers // see In
 }
 
 // NewFilter returns the filter of an API request. Its errors are for the caller.
@@ -82,7 +84,7 @@ func (f Filter) Matches(e cluster.Entry, extra string) bool {
 		f.Node != "" && e.Node != f.Node, f.Act != "" && e.Act != f.Act, f.Alerts && e.Alert == "",
 		!f.Since.IsZero() && e.Time.Before(f.Since), !f.Until.IsZero() && e.Time.After(f.Until):
 		return false
-	case f.Text == "":
+	case f.Text == "", f.transfers.include(e, extra):
 		return true
 	}
 	all := strings.Join([]string{e.Act, words.ActWord(e.Act), e.Object, e.Detail, extra, e.Node, e.Actor.String(), e.Actor.Token}, "\n")

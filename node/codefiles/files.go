@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/keyferry/keyferry/internal/p11uri"
+
 	"github.com/keyferry/keyferry/cluster"
 	"golang.org/x/sys/unix"
 )
@@ -51,20 +53,7 @@ func (c *Files) Path(app, slot string) string { return filepath.Join(c.Dir, app,
 
 // URI is the RFC 7512 URI of a slot's token with that file.
 func (c *Files) URI(app, slot, token string) string {
-	return "pkcs11:token=" + escapeURI(token, "") + "?pin-source=file:" + escapeURI(c.Path(app, slot), "/")
-}
-
-// escapeURI percent-encodes all but the unreserved characters of RFC 3986 and those in keep.
-func escapeURI(s, keep string) string {
-	var b strings.Builder
-	for i := range len(s) {
-		if c := s[i]; isAlphanumeric(c) || strings.IndexByte("-._~"+keep, c) >= 0 {
-			b.WriteByte(c)
-		} else {
-			fmt.Fprintf(&b, "%%%02X", c)
-		}
-	}
-	return b.String()
+	return p11uri.URI{Token: token}.String() + "?pin-source=file:" + strings.ReplaceAll(p11uri.Escape(c.Path(app, slot)), "%2F", "/")
 }
 
 func isAlphanumeric(c byte) bool {

@@ -23,6 +23,8 @@ type KeyDetails struct {
 	Beside  []KeyCert `json:"certificate_list"`  // its certificates, on this node's token and elsewhere
 	Problem string    `json:"problem,omitempty"` // why Beside is not known
 
+	OwnLabel string `json:"-"` // CKA_LABEL, byte for byte, if the key was read from this node's token
+
 	Escrowed   time.Time  `json:"in_escrow_since,omitzero"` // zero if it is not in escrow; see InEscrowSince
 	EscrowCopy EscrowCopy `json:"escrow_copy,omitzero"`     // the state of its copy in escrow; zero if there is none
 }

@@ -64,6 +64,7 @@ func (k *Keys) Details(ctx context.Context, slot, fingerprint string) (coverage.
 	for _, c := range certs[:min(len(certs), coverage.MostCertificates)] {
 		d.Beside = append(d.Beside, coverage.Describe(c, key))
 	}
+	d.OwnLabel = key.Label
 	d.Spread(k.h.Name())
 	return d, nil
 }

@@ -1,14 +1,12 @@
 package issuing
 
 import (
-	"bytes"
 	"cmp"
 	"hash/maphash"
 	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/certs"
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
@@ -28,17 +26,10 @@ const (
 	forgotten  = 30 * 24 * time.Hour
 )
 
-// ends is what is remembered of a certificate, so that a change in a slot with thousands of keys costs no parsing.
-type ends struct {
-	at  time.Time
-	due time.Time
-	ca  bool
-	own bool // it certifies the key with its ID
-}
-
 type watched struct {
-	known map[uint64]ends // by a hash of key and certificate
-	tasks []task
+	known   map[uint64]*Brief // by a hash of the certificate, so that a change in a slot with thousands of keys costs no parsing
+	catalog Catalog
+	tasks   []task
 }
 
 type task struct {
@@ -51,43 +42,36 @@ type task struct {
 func (i *Issuing) Saw(slot string, o hsm.Objects) {
 	i.watch.Lock()
 	defer i.watch.Unlock()
-	before, now := i.saw[slot].known, watched{known: map[uint64]ends{}}
-	byID := map[string][]hsm.Certificate{}
+	before, now := i.saw[slot].known, watched{known: map[uint64]*Brief{}, catalog: Catalog{}}
+	byID, briefs := map[string][]hsm.Certificate{}, map[string][]*Brief{}
 	for _, c := range o.Certificates {
+		print := maphash.Bytes(i.seed, c.DER)
+		b, ok := before[print]
+		if !ok {
+			b = briefOf(c.DER)
+		}
 		byID[string(c.ID)] = append(byID[string(c.ID)], c)
+		if now.known[print] = b; b != nil {
+			now.catalog.Add(b)
+			briefs[string(c.ID)] = append(briefs[string(c.ID)], b)
+		}
 	}
 	for _, k := range o.Keys {
-		one := task{Task: Task{Slot: slot, Label: cmp.Or(hsm.Shown(k.Label), hsm.Shown(k.Alias))}}
-		for _, c := range byID[string(k.ID)] {
-			print := maphash.Bytes(i.seed, append(bytes.Clone(k.Public), c.DER...))
-			e, ok := before[print]
-			if !ok {
-				e = endsOf(k, c.DER)
-			}
-			now.known[print] = e
-			if e.own && e.at.After(one.Ends) {
-				one.Ends, one.from, one.ca = e.at, e.due, e.ca
-			}
-		}
-		if one.Ends.IsZero() && !waits(hsm.Objects{Certificates: byID[string(k.ID)]}, k) {
+		awaits := waits(hsm.Objects{Certificates: byID[string(k.ID)]}, k)
+		if !awaits && len(briefs[string(k.ID)]) == 0 {
 			continue
 		}
-		one.Fingerprint = keyforms.Fingerprint(k)
-		now.tasks = append(now.tasks, one)
+		one := task{Task: Task{Slot: slot, Label: cmp.Or(hsm.Shown(k.Label), hsm.Shown(k.Alias)), Fingerprint: keyforms.Fingerprint(k)}}
+		for _, b := range briefs[string(k.ID)] {
+			if b.Key == one.Fingerprint && b.Ends.After(one.Ends) {
+				one.Ends, one.from, one.ca = b.Ends, b.Due, b.CA
+			}
+		}
+		if awaits || !one.Ends.IsZero() {
+			now.tasks = append(now.tasks, one)
+		}
 	}
 	i.saw[slot] = now
-}
-
-func endsOf(k hsm.Key, der []byte) ends {
-	c, err := certs.Parse(der)
-	if err != nil || !(held{key: k}).isFor(der) {
-		return ends{}
-	}
-	before := renewOther
-	if c.IsCA() {
-		before = renewCA
-	}
-	return ends{c.NotAfter, c.NotAfter.Add(-min(before, c.NotAfter.Sub(c.NotBefore)/3)), c.IsCA(), true}
 }
 
 // Tasks are what there is to do about the certificates in some slots, what waits for its first one at the end.

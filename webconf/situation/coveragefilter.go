@@ -55,12 +55,13 @@ var KeyChoices = []KeyChoice{
 	{"not-extractable", "Cannot be copied", coverage.NotExtractable}, {"slot-down", "Slot closed", coverage.SlotDown}, {"removed", "Removed here", coverage.Removed}, {"left-out", "Left out", coverage.LeftOut}, {"unknown", "Unknown", coverage.Unknown}, {"present", "Present", coverage.Present},
 }
 
-func (f KeyFilter) wants(k coverage.KeyCoverage) bool {
-	return (f.Slot == "" || k.Slot == f.Slot) && f.shows(k) && KeyMatches(k.Key, f.Text)
+// Selects reports whether the filter wants a key, apart from its text.
+func (f KeyFilter) Selects(k *coverage.KeyCoverage) bool {
+	return (f.Slot == "" || k.Slot == f.Slot) && f.shows(k)
 }
 
 // shows reports whether the key is where, or is not where, the filter says.
-func (f KeyFilter) shows(k coverage.KeyCoverage) bool {
+func (f KeyFilter) shows(k *coverage.KeyCoverage) bool {
 	switch f.Show {
 	case "":
 		return f.Node == "" || slices.Contains(k.Holders, f.Node)
@@ -77,12 +78,10 @@ func (f KeyFilter) shows(k coverage.KeyCoverage) bool {
 		return k.Differ && (f.Node == "" || slices.Contains(k.Holders, f.Node))
 	}
 	i := slices.IndexFunc(KeyChoices, func(c KeyChoice) bool { return c.Word == f.Show })
-	for name, p := range k.Nodes {
-		if p == KeyChoices[i].presence && (f.Node == "" || name == f.Node) {
-			return true
-		}
+	if f.Node == "" {
+		return k.Has(KeyChoices[i].presence)
 	}
-	return false
+	return k.Nodes[f.Node] == KeyChoices[i].presence
 }
 
 // KeyMatches reports whether a text is in a key's label or ID, or begins its fingerprint. An empty one is in all.
@@ -95,9 +94,9 @@ func KeyMatches(k coverage.KeyName, text string) bool {
 // Of lists the keys that are wanted.
 func (f KeyFilter) Of(list []coverage.KeyCoverage) []coverage.KeyCoverage {
 	wanted := []coverage.KeyCoverage{}
-	for _, k := range list {
-		if f.wants(k) {
-			wanted = append(wanted, k)
+	for i := range list {
+		if k := &list[i]; f.Selects(k) && KeyMatches(k.Key, f.Text) {
+			wanted = append(wanted, *k)
 		}
 	}
 	return wanted

@@ -62,6 +62,8 @@ type Situation struct {
 	Tasks    []issuing.Task    // certificates that expire or are missing on this node
 	CAs      []issuing.CA      // keys on this node with a valid CA certificate
 
+	Catalogs map[string]issuing.Catalog // by slot of this node
+
 	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
 	Outlets []notify.Outlet           // the recipients of this node
 
@@ -98,7 +100,9 @@ func (s *Source) LookHere(m *node.Member) *Situation {
 			v.AppAgain[name] = again
 		}
 	}
+	v.Catalogs = map[string]issuing.Catalog{}
 	for _, slot := range v.Slots {
+		v.Catalogs[slot.Label] = m.Issuing.Catalog(slot.Label)
 		v.Tasks = append(v.Tasks, m.Issuing.Tasks(slot.Label)...)
 		v.CAs = append(v.CAs, m.Issuing.CAs(slot.Label)...)
 	}

@@ -1,0 +1,180 @@
+package keylist
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// Certified is what this node knows of the certificates of a key. The cluster knows which ones each copy has, but only a node that
+// has read them from its token knows what they say.
+type Certified struct {
+	Own     []*issuing.Brief // the one that ends last comes first
+	Unknown bool             // a copy has a certificate that this node has not read
+	Needed  bool             // the key waits for its first one
+}
+
+// Certified looks up the certificates of a key.
+func (l List) Certified(k *coverage.KeyCoverage) Certified {
+	if k.Certs == 0 {
+		return Certified{Needed: l.awaited[nameOf(k)]}
+	}
+	holders := k.Holders
+	if !k.Differ {
+		holders = holders[:min(len(holders), 1)]
+	}
+	var c Certified
+	listed := false
+	for _, node := range holders {
+		for _, digest := range l.s.State.Keys[k.Slot][node].Keys[k.Key.Fingerprint].Certs.List() {
+			listed = true
+			switch b := l.s.Catalogs[k.Slot].Find(digest); {
+			case b == nil:
+				c.Unknown = true
+			case b.Key == k.Key.Fingerprint && !slices.Contains(c.Own, b):
+				c.Own = append(c.Own, b)
+			}
+		}
+	}
+	c.Unknown = c.Unknown || !listed // old nodes only count them
+	slices.SortFunc(c.Own, func(a, b *issuing.Brief) int { return b.Ends.Compare(a.Ends) })
+	return c
+}
+
+// Current returns the certificate that ends last, or nil.
+func (c Certified) Current() *issuing.Brief {
+	if len(c.Own) == 0 {
+		return nil
+	}
+	return c.Own[0]
+}
+
+// urgency orders needed certificates first, then known ones by their end, then unknown ones, and then keys without one.
+func (c Certified) urgency() int64 {
+	switch {
+	case c.Needed:
+		return math.MinInt64
+	case len(c.Own) > 0:
+		return c.Own[0].Ends.Unix()
+	case c.Unknown:
+		return math.MaxInt64 - 1
+	}
+	return math.MaxInt64
+}
+
+// ExpiryMark warns of the end of a certificate. It is zero while that is far, because nothing else about it was checked.
+func ExpiryMark(b *issuing.Brief, now time.Time) words.Mark {
+	switch {
+	case now.After(b.Ends):
+		return words.Mark{Tone: "bad", Icon: "bad", Word: "Expired"}
+	case now.After(b.Due):
+		return words.Mark{Tone: "warn", Icon: "warn", Word: "Expires soon"}
+	}
+	return words.Mark{}
+}
+
+// A Certificate is a row of the list of certificates. It has either Key or Keyless.
+type Certificate struct {
+	Brief   *issuing.Brief // nil if it is needed, or not known on this node
+	Needed  bool
+	Renewed bool // its key has one that ends later
+	Slot    string
+	Key     *coverage.KeyCoverage
+	Keyless *keysync.KeylessCertificate
+
+	urgency int64
+}
+
+// Name is the common name or the subject; empty if neither is known.
+func (c Certificate) Name() string {
+	switch {
+	case c.Brief != nil:
+		return cmp.Or(c.Brief.Name, c.Brief.Subject, "No subject")
+	case c.Keyless != nil:
+		return cmp.Or(c.Keyless.Subject, c.Keyless.Called())
+	}
+	return ""
+}
+
+func (c Certificate) keyName() string {
+	if c.Key == nil {
+		return ""
+	}
+	return situation.KeyName(c.Key.Key)
+}
+
+// What a filter of certificates can show besides all.
+const (
+	ShowDue     = "due" // expired or expiring, and not renewed
+	ShowNeeded  = "needed"
+	ShowUnknown = "unknown"
+	ShowKeyless = "keyless"
+)
+
+func (c Certificate) is(show string, now time.Time) bool {
+	switch show {
+	case ShowDue:
+		return c.Brief != nil && !c.Renewed && now.After(c.Brief.Due)
+	case ShowNeeded:
+		return c.Needed
+	case ShowUnknown:
+		return c.Brief == nil && !c.Needed
+	case ShowKeyless:
+		return c.Keyless != nil
+	}
+	return true
+}
+
+// Certificates lists the certificates of a slot, or of all, that match a Query and show.
+func Certificates(s *situation.Situation, slot, text, show string) (list []Certificate) {
+	add := func(c Certificate) {
+		if c.urgency = (Certified{Needed: c.Needed, Unknown: true}).urgency(); c.Brief != nil {
+			c.urgency = c.Brief.Ends.Unix()
+		}
+		if c.is(show, s.Now) {
+			list = append(list, c)
+		}
+	}
+	keys := Select(s, situation.KeyFilter{Slot: slot, Text: text})
+	for _, k := range keys.Keys {
+		c := keys.Certified(k.KeyCoverage)
+		for i, b := range c.Own {
+			add(Certificate{Brief: b, Renewed: i > 0, Slot: k.Slot, Key: k.KeyCoverage})
+		}
+		if c.Needed || c.Unknown {
+			add(Certificate{Needed: c.Needed, Slot: k.Slot, Key: k.KeyCoverage})
+		}
+	}
+	for _, c := range Keyless(s, slot, ParseQuery(text)) {
+		add(c)
+	}
+	return list
+}
+
+// Keyless lists the certificates without a key that match a query.
+func Keyless(s *situation.Situation, slot string, q Query) (list []Certificate) {
+	for _, c := range keysync.KeylessCertificates(s.State, slot, func(node string) acts.Seen { return s.Seen[node] }) {
+		if b := s.Catalogs[c.Slot].Find(c.SHA256); q.In(c.Label+" "+c.Subject) || q.begins(c.SHA256) || b != nil && q.certifies(b) {
+			list = append(list, Certificate{Brief: b, Slot: c.Slot, Keyless: &c})
+		}
+	}
+	return list
+}
+
+// CertificateColumns are those by which Certificates can be sorted.
+var CertificateColumns = []listing.Column[Certificate]{
+	{Title: "Certificate", Key: "name", Compare: func(a, b Certificate) int { return strings.Compare(a.Name(), b.Name()) }},
+	{Title: "Expires", Key: "expires", Compare: func(a, b Certificate) int { return cmp.Compare(a.urgency, b.urgency) }},
+	{Title: "Key", Key: "key", Compare: func(a, b Certificate) int { return strings.Compare(a.keyName(), b.keyName()) }},
+	{Title: "Slot", Key: "slot", Compare: func(a, b Certificate) int { return strings.Compare(a.Slot, b.Slot) }},
+}

@@ -1,0 +1,109 @@
+package keylist
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// Copies says in short on how many nodes a key is.
+type Copies struct {
+	Mark  words.Mark // such as "2 of 3"
+	Lacks []string   // the nodes that have not shown it, by their state
+	Notes []string   // what else keeps it from being green
+}
+
+// tones are those of Copies, the worst first, and icons go with them.
+var (
+	tones = []string{"bad", "warn", "mute", "ok"}
+	icons = []string{"missing", "warn", "unknown", "check"}
+)
+
+// copiesTone is "ok" only if every node that should have the key has shown it.
+func copiesTone(k *coverage.KeyCoverage) string {
+	switch accepted := k.Accepted != nil; {
+	case k.Incomplete(), k.Lacks() && !accepted:
+		return "bad"
+	case k.Single() && !accepted, k.Differ, k.Deletion != nil:
+		return "warn"
+	case !k.Complete(), k.Single():
+		return "mute"
+	}
+	return "ok"
+}
+
+// PresenceMark is the state of a key on a node.
+func PresenceMark(s *situation.Situation, k *coverage.KeyCoverage, node string) words.Mark {
+	_, seated := s.State.Slots[k.Slot].Seats[node]
+	switch p := k.Nodes[node]; {
+	case k.Accepted != nil && p.Gap():
+		return words.Mark{Tone: "mute", Icon: "none", Word: "Accepted"}
+	case p == coverage.SlotDown && !seated:
+		return words.Mark{Tone: "mute", Icon: "none", Word: "No slot"}
+	case p == coverage.Unknown && !s.Seen[node].Answers:
+		return words.Mark{Tone: "mute", Icon: "unknown", Word: "Offline"}
+	default:
+		return words.PresenceMark(p)
+	}
+}
+
+// CopiesOf counts the copies of a key.
+func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
+	var present, wanted int
+	var states []string
+	nodes := map[string][]string{}
+	for _, node := range s.Names() {
+		switch k.Nodes[node] {
+		case coverage.LeftOut:
+			continue
+		case coverage.Present:
+			present++
+		default:
+			state := PresenceMark(s, k, node).Word
+			if nodes[state] = append(nodes[state], node); len(nodes[state]) == 1 {
+				states = append(states, state)
+			}
+		}
+		wanted++
+	}
+	tone := copiesTone(k)
+	c := Copies{Mark: words.Mark{Tone: tone, Icon: icons[slices.Index(tones, tone)], Word: fmt.Sprintf("%d of %d", present, wanted)}}
+	if present == 0 && !k.Incomplete() { // such as a root key whose slot is closed everywhere
+		c.Mark.Word = fmt.Sprintf("Last seen on %d of %d", len(k.Holders), wanted)
+	}
+	for _, state := range states {
+		c.Lacks = append(c.Lacks, state+": "+few(nodes[state]))
+	}
+	c.Notes = notes(k)
+	return c
+}
+
+func notes(k *coverage.KeyCoverage) (list []string) {
+	switch {
+	case !k.Single():
+	case len(k.Unverified) > 0:
+		list = append(list, "Matches by name only")
+	case len(k.Holders) > 1:
+		list = append(list, "One copy on "+words.And(k.Holders))
+	default:
+		list = append(list, "Only on "+words.And(k.Holders))
+	}
+	if k.Differ {
+		list = append(list, "Certificates differ")
+	}
+	if d := k.Deletion; d != nil && d.Certs {
+		list = append(list, "Certificates deleted on "+d.Node)
+	}
+	return list
+}
+
+func few(nodes []string) string {
+	if len(nodes) > 3 {
+		return words.Plural(len(nodes), "node")
+	}
+	return strings.Join(nodes, ", ")
+}

@@ -1,0 +1,94 @@
+package keylist
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/auditlog"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// An Event is something that happened to a key.
+type Event struct {
+	Time   time.Time
+	What   string
+	Path   string // of the audit entry, package or receipt; may be empty
+	By     string // as in the audit log; empty for what a node has observed
+	Result string // of an act that is not cluster.Done
+}
+
+// History returns the last events of a key, the newest first, as far as the cluster still has their records.
+func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
+	list := slices.Concat(copyEvents(s, k), packageEvents(s, k))
+	for _, e := range auditlog.Last(s, limit, about(k)) {
+		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node, Path: paths.AuditEntry(e.Seq), By: e.Actor.String()}
+		if e.Result != cluster.Done {
+			event.Result = e.Result
+		}
+		list = append(list, event)
+	}
+	slices.SortStableFunc(list, func(a, b Event) int { return b.Time.Compare(a.Time) })
+	return list[:min(len(list), limit)]
+}
+
+// about selects the audit entries that name a key. Its creation cannot have the fingerprint, so that is found by label and time.
+func about(k *coverage.KeyCoverage) func(cluster.Entry) bool {
+	slot, short, label := "slot/"+k.Slot, acts.Short(k.Key.Fingerprint), fmt.Sprintf(" key %q, ", k.Key.Label)
+	return func(e cluster.Entry) bool {
+		if e.Object != slot {
+			return false
+		}
+		return strings.Contains(e.Detail, short) ||
+			e.Act == "key.create" && strings.Contains(e.Detail, label) && (strings.Contains(e.Detail, " ID "+k.Key.ID+",") || !strings.Contains(e.Detail, " ID ") && k.Since.Sub(e.Time).Abs() < time.Hour)
+	}
+}
+
+func copyEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
+	for _, node := range slices.Sorted(maps.Keys(s.Keys[k.Slot])) {
+		inventory := s.Keys[k.Slot][node]
+		if h, has := inventory.Keys[k.Key.Fingerprint]; has {
+			list = append(list, Event{Time: h.Since, What: "First seen on " + node})
+		}
+		if gone, removed := inventory.Gone[k.Key.Fingerprint]; removed {
+			list = append(list, Event{Time: gone.At, What: "Removed on " + node})
+		}
+	}
+	return list
+}
+
+// packageEvents are about whole packages: only the receipt says what became of each key.
+func packageEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
+	for _, id := range slices.Sorted(maps.Keys(s.Packages)) {
+		p := s.Packages[id]
+		if p.Slot != k.Slot || !slices.Contains(p.Keys, k.Key.Fingerprint) {
+			continue
+		}
+		from := p.Source
+		if p.Backup != nil {
+			if from = "a backup"; p.Backup.Escrow {
+				from = "escrow"
+			}
+		}
+		list = append(list, Event{Time: p.Created, What: fmt.Sprintf("Package created from %s for %s", from, few(p.Receivers)), Path: paths.Package(p.SHA256), By: p.By})
+		for _, node := range p.Receivers {
+			if r, ok := p.Receipts[node]; ok {
+				what := fmt.Sprintf("Package from %s imported on %s", from, node)
+				if n := r.Failed + r.Conflicts; n > 0 {
+					what = fmt.Sprintf("Package from %s: %d of %s not imported on %s", from, n, words.Plural(len(p.Keys), "key"), node)
+				}
+				list = append(list, Event{Time: r.Time, What: what, Path: paths.Receipt(p.ID, node)})
+			}
+			if r, ok := p.Refusals[node]; ok {
+				list = append(list, Event{Time: r.Time, What: fmt.Sprintf("Package from %s refused on %s", from, node), Path: paths.Package(p.SHA256)})
+			}
+		}
+	}
+	return list
+}

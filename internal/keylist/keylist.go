@@ -1,0 +1,105 @@
+// Package keylist makes the lists of keys and certificates from a situation. Work that is done for every key reads only what is in
+// memory already; the rest is left to the rows that a page shows.
+package keylist
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// A List is the keys that a filter selects.
+type List struct {
+	Keys []Key
+
+	s       *situation.Situation
+	awaited map[name]bool // keys that this node's token marks as waiting for a certificate, or that have a pending request
+}
+
+// A Key is one row of a List.
+type Key struct {
+	*coverage.KeyCoverage
+	index int
+}
+
+type name struct{ slot, fingerprint string }
+
+func nameOf(k *coverage.KeyCoverage) name { return name{k.Slot, k.Key.Fingerprint} }
+
+// New returns an empty list.
+func New(s *situation.Situation) List {
+	l := List{s: s, awaited: map[name]bool{}}
+	for _, t := range s.Tasks {
+		if t.Ends.IsZero() {
+			l.awaited[name{t.Slot, t.Fingerprint}] = true
+		}
+	}
+	for _, r := range s.State.Certificates {
+		if r.As == cluster.KeptRequest && len(r.DER) > 0 {
+			l.awaited[name{r.Slot, r.Key}] = true
+		}
+	}
+	return l
+}
+
+// Select returns the keys that a filter wants, by slot and label. Its text is a Query.
+func Select(s *situation.Situation, f situation.KeyFilter) List {
+	l, q := New(s), ParseQuery(f.Text)
+	for i := range s.Coverage {
+		k := &s.Coverage[i]
+		if f.Selects(k) && (q.names(k.Slot, &k.Key) || slices.ContainsFunc(l.Certified(k).Own, q.certifies)) {
+			l.Keys = append(l.Keys, Key{k, len(l.Keys)})
+		}
+	}
+	return l
+}
+
+// Coverage returns copies of the keys.
+func (l List) Coverage() []coverage.KeyCoverage {
+	list := make([]coverage.KeyCoverage, len(l.Keys))
+	for i, k := range l.Keys {
+		list[i] = *k.KeyCoverage
+	}
+	return list
+}
+
+// Columns are those by which the list can be sorted. The first order of each has the worst on top.
+func (l List) Columns() []listing.Column[Key] {
+	backups := sync.OnceValue(func() map[name]backedup.Status {
+		statuses := map[name]backedup.Status{}
+		for _, k := range l.s.BackedUp().Keys {
+			statuses[name{k.Slot, k.Fingerprint}] = k.Status
+		}
+		return statuses
+	})
+	return []listing.Column[Key]{
+		{Title: "Key", Key: "key", Compare: by(l, func(k Key) string { return strings.ToLower(situation.KeyName(k.Key)) })},
+		{Title: "Slot", Key: "slot", Compare: func(a, b Key) int { return cmp.Compare(a.Slot, b.Slot) }},
+		{Title: "Copies", Key: "copies", Compare: by(l, func(k Key) int { return slices.Index(tones, copiesTone(k.KeyCoverage)) })},
+		{Title: "Certificate", Key: "certificate", Compare: by(l, func(k Key) int64 { return l.Certified(k.KeyCoverage).urgency() })},
+		{Title: "Backup", Key: "backup", Compare: by(l, func(k Key) int { return slices.Index(backupOrder, backups()[nameOf(k.KeyCoverage)]) })},
+	}
+}
+
+var backupOrder = []backedup.Status{backedup.Missing, backedup.Outdated, backedup.Unknown, backedup.Local, backedup.Accepted, backedup.Good}
+
+// by compares keys by a value, which is computed once for each key, and only if the list is sorted by it.
+func by[T cmp.Ordered](l List, value func(Key) T) func(a, b Key) int {
+	var values []T
+	return func(a, b Key) int {
+		if values == nil {
+			values = make([]T, len(l.Keys))
+			for i, k := range l.Keys {
+				values[i] = value(k)
+			}
+		}
+		return cmp.Compare(values[a.index], values[b.index])
+	}
+}

@@ -1,0 +1,70 @@
+package keylist
+
+import (
+	"encoding/hex"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/p11uri"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
+)
+
+// A Query is what a person has typed or pasted to find a key or a certificate. The zero Query matches everything.
+type Query struct {
+	Text string // without the PIN of a URI, so it can be shown
+
+	words []string // in lower case
+	hex   string   // the digits, if the text is a hexadecimal value
+	uri   *p11uri.URI
+}
+
+// minDigits keeps words such as "ca" and "2026" from matching random fingerprints and IDs.
+const minDigits = 6
+
+// ParseQuery reads words, a hexadecimal value as programs print it, or a PKCS#11 URI.
+func ParseQuery(text string) Query {
+	q := Query{Text: strings.TrimSpace(text)}
+	if u, found := p11uri.Find(q.Text); found {
+		return Query{Text: u.String(), uri: &u}
+	}
+	lower := strings.ToLower(q.Text)
+	q.words = strings.FieldsFunc(strings.TrimPrefix(lower, "subject="), func(r rune) bool { return strings.ContainsRune(" \t\r\n\u00a0,=/\"", r) })
+	value := strings.TrimSpace(lower[strings.LastIndex(lower, "=")+1:]) // OpenSSL prints "serial=0A1B"
+	digits := strings.Join(strings.FieldsFunc(strings.TrimPrefix(value, "0x"), func(r rune) bool { return r == ':' || r <= ' ' || r == '\u00a0' }), "")
+	if strings.Trim(digits, "0123456789abcdef") == "" {
+		q.hex = digits
+	}
+	return q
+}
+
+// In reports whether a name contains all words, in any case.
+func (q Query) In(name string) bool {
+	if len(q.words) == 0 {
+		return q.Text == ""
+	}
+	name = strings.ToLower(name)
+	return !slices.ContainsFunc(q.words, func(word string) bool { return !strings.Contains(name, word) })
+}
+
+func (q Query) begins(digest string) bool {
+	return len(q.hex) >= minDigits && strings.HasPrefix(digest, q.hex)
+}
+
+// names reports whether the query matches the label, ID or fingerprint of a key. The token of a URI is not compared, because its
+// label need not be that of the slot.
+func (q Query) names(slot string, k *coverage.KeyName) bool {
+	u := q.uri
+	switch {
+	case u == nil:
+		return q.In(k.Label) || q.hex != "" && q.hex == k.ID || q.begins(k.ID) || q.begins(k.Fingerprint)
+	case u.ID == "" && u.Object == "":
+		return u.Token == slot
+	}
+	return (u.ID == "" || hex.EncodeToString([]byte(u.ID)) == k.ID) && (u.Object == "" || u.Object == k.Label)
+}
+
+// certifies reports whether the query matches the subject, serial number or fingerprint of a certificate.
+func (q Query) certifies(b *issuing.Brief) bool {
+	return q.In(b.Subject) || q.hex != "" && strings.TrimLeft(q.hex, "0") == b.Serial || q.begins(b.SHA256)
+}

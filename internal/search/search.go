@@ -1,0 +1,143 @@
+// Package search finds anything in the console by one text.
+package search
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/auditlog"
+	"github.com/keyferry/keyferry/internal/guides"
+	"github.com/keyferry/keyferry/internal/keylist"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+const (
+	// MaxText is enough for a PKCS#11 URI as p11tool prints it.
+	MaxText = 1000
+
+	// mostHits is how many of each kind are shown.
+	mostHits = 5
+)
+
+// A Hit is something that was found.
+type Hit struct {
+	Title, Note, Path string
+	Time              time.Time // of an audit entry
+}
+
+// A Group is the first hits of one kind.
+type Group struct {
+	Title string
+	Hits  []Hit
+	All   string // the path of a list with the others; empty if there are none
+}
+
+// A Page is a page of the menu or a task that the person may open.
+type Page struct {
+	Hit
+	Words string // other words by which people look for it
+}
+
+// Find returns the groups that have hits. They show what anybody with cluster.MayView can see, and the given pages.
+func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error) {
+	if n := utf8.RuneCountInString(q.Text); n > MaxText {
+		return nil, fmt.Errorf("the search text has %d characters, and at most %d are allowed", n, MaxText)
+	}
+	if q.Text == "" {
+		return nil, nil
+	}
+	state, text := s.State, url.QueryEscape(q.Text)
+	groups := []Group{
+		group("Pages", "", pageHits(q, pages)),
+		group("Keys", "/keys?text="+text, keyHits(s, q)),
+		group("Certificates without a key", "/certificates?show="+keylist.ShowKeyless+"&text="+text, keylessHits(s, q)),
+		group("Slots", "/slots", named(q, state.Slots, func(label string, slot cluster.Slot) Hit { return Hit{Title: slot.Title(), Path: paths.Slot(label)} })),
+		group("Nodes", "/cluster", named(q, state.Nodes, func(name string, n cluster.Node) Hit { return Hit{Title: name, Note: n.WebURL, Path: paths.Node(name)} })),
+		group("People", "/people", named(q, state.Accounts, func(name string, a cluster.Account) Hit {
+			return Hit{Title: name, Note: a.FullName, Path: paths.Person(name)}
+		})),
+		group("Applications", "/applications", named(q, state.Apps, func(name string, _ cluster.App) Hit { return Hit{Title: name, Path: paths.Application(name)} })),
+		group("Signing clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ cluster.SigningClient) Hit { return Hit{Title: name, Path: "/signing-clients"} })),
+		group("Guides", guides.Root, guideHits(q)),
+		group("Audit log", "/audit?text="+text, auditHits(state, q)),
+	}
+	return slices.DeleteFunc(groups, func(g Group) bool { return len(g.Hits) == 0 }), nil
+}
+
+// group shortens hits if there is a list with all of them.
+func group(title, all string, hits []Hit) Group {
+	if all == "" || len(hits) <= mostHits {
+		return Group{Title: title, Hits: hits}
+	}
+	return Group{title, hits[:mostHits], all}
+}
+
+func named[T any](q keylist.Query, things map[string]T, describe func(string, T) Hit) (hits []Hit) {
+	for _, name := range slices.Sorted(maps.Keys(things)) {
+		if h := describe(name, things[name]); q.In(name + " " + h.Title + " " + h.Note) {
+			hits = append(hits, h)
+		}
+	}
+	return hits
+}
+
+func pageHits(q keylist.Query, pages []Page) (hits []Hit) {
+	for _, p := range pages {
+		if q.In(p.Title + " " + p.Words) {
+			hits = append(hits, p.Hit)
+		}
+	}
+	return hits
+}
+
+// keyHits has the keys whose label is the text first.
+func keyHits(s *situation.Situation, q keylist.Query) (hits []Hit) {
+	list := keylist.Select(s, situation.KeyFilter{Text: q.Text})
+	for _, exact := range []bool{true, false} {
+		for _, k := range list.Keys {
+			if len(hits) > mostHits || strings.EqualFold(k.Key.Label, q.Text) != exact {
+				continue
+			}
+			note := k.Key.Type + " in slot " + k.Slot
+			if b := list.Certified(k.KeyCoverage).Current(); b != nil {
+				note += " · " + b.Subject
+			}
+			hits = append(hits, Hit{Title: situation.KeyName(k.Key), Note: note, Path: paths.Key(k.Slot, k.Key.Fingerprint)})
+		}
+	}
+	return hits
+}
+
+func keylessHits(s *situation.Situation, q keylist.Query) (hits []Hit) {
+	for _, c := range keylist.Keyless(s, "", q) {
+		hits = append(hits, Hit{Title: c.Name(), Note: "In slot " + c.Slot, Path: "/certificates?text=" + c.Keyless.SHA256})
+	}
+	return hits
+}
+
+func guideHits(q keylist.Query) (hits []Hit) {
+	for _, h := range guides.Search(q.Text) {
+		hits = append(hits, Hit{Title: h.Title, Path: h.Path})
+	}
+	return hits
+}
+
+func auditHits(s *cluster.State, q keylist.Query) (hits []Hit) {
+	f := auditlog.Filter{Text: q.Text}.In(s)
+	for _, e := range auditlog.Last(s, mostHits+1, func(e cluster.Entry) bool { return f.Matches(e, "") }) {
+		note := fmt.Sprintf("By %s on %s", words.ByWord(e.Actor.String()), e.Node)
+		if e.Result != cluster.Done {
+			note += ": " + e.Result
+		}
+		hits = append(hits, Hit{words.ActWord(e.Act), note, paths.AuditEntry(e.Seq), e.Time})
+	}
+	return hits
+}

@@ -1,0 +1,62 @@
+package issuing
+
+import (
+	"encoding/pem"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/certs"
+)
+
+// A Brief is what lists show of a certificate.
+type Brief struct {
+	SHA256  string
+	Key     string // fingerprint of the key that it certifies
+	Subject string
+	Name    string    // the common name, if the subject has one
+	Serial  string    // hexadecimal
+	Due     time.Time // from then on it should be renewed
+	Ends    time.Time
+	CA      bool
+}
+
+// briefOf returns nil for what cannot be read.
+func briefOf(der []byte) *Brief {
+	c, err := certs.Parse(der)
+	if err != nil {
+		return nil
+	}
+	before := renewOther
+	if c.IsCA() {
+		before = renewCA
+	}
+	return &Brief{SHA256: c.SHA256(), Key: fingerprintIn(c), Subject: c.Subject.String(), Name: c.Subject.CommonName(), Serial: c.Serial.Text(16),
+		Due: c.NotAfter.Add(-min(before, c.NotAfter.Sub(c.NotBefore)/3)), Ends: c.NotAfter, CA: c.IsCA()}
+}
+
+// A Catalog has the certificates that this node last read from a token. The replicated state has only their digests. A digest always
+// means the same certificate, so an old catalog can lack one, but is never wrong.
+type Catalog map[string]*Brief
+
+// Add adds a certificate.
+func (c Catalog) Add(b *Brief) { c[b.SHA256[:cluster.CertDigest]] = b }
+
+// Find returns the certificate with a SHA-256 or a digest of cluster.Certs, or nil.
+func (c Catalog) Find(digest string) *Brief { return c[digest[:min(len(digest), cluster.CertDigest)]] }
+
+// Catalog returns the certificates of a slot. Callers must not change them.
+func (i *Issuing) Catalog(slot string) Catalog {
+	i.watch.Lock()
+	defer i.watch.Unlock()
+	return i.saw[slot].catalog
+}
+
+// Key returns the fingerprint of the key that the certificate is for; empty if that cannot be read.
+func (s Signed) Key() string {
+	if block, _ := pem.Decode([]byte(s.Chain)); block != nil {
+		if b := briefOf(block.Bytes); b != nil {
+			return b.Key
+		}
+	}
+	return ""
+}

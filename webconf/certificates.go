@@ -1,0 +1,64 @@
+package webconf
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/keylist"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/node/keysync"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+var certificateChoices = []choice{
+	{Value: "", Words: "All certificates"}, {Value: keylist.ShowDue, Words: "Expired or expiring soon"}, {Value: keylist.ShowNeeded, Words: "Certificate needed"},
+	{Value: keylist.ShowUnknown, Words: "Not known on this node"}, {Value: keylist.ShowKeyless, Words: "Without a key"},
+}
+
+type certificateRow struct {
+	keylist.Certificate
+	Expiry words.Mark
+	Path   string  // of the key's certificate page, on a node that can show it; empty if there is none
+	Places dataRow // of a certificate without a key
+}
+
+func certificatesPage(c *call) (err error) {
+	f := situation.KeyFilter{Slot: c.QueryParam("slot"), Show: c.QueryParam("show"), Text: keylist.ParseQuery(c.QueryParam("text")).Text}
+	if !slices.ContainsFunc(certificateChoices, func(c choice) bool { return c.Value == f.Show }) {
+		return httperr.Invalid("the list of certificates cannot show %q", clipped(f.Show, 40))
+	}
+	r := keyRequest{filter: f, sort: c.QueryParam("sort")}
+	if r.list, err = c.sorted("/certificates", f.Query(), "expires"); err != nil {
+		return err
+	}
+	return c.show(newCertificatesPage(c.look(), r))
+}
+
+func newCertificatesPage(s *situation.Situation, r keyRequest) page {
+	all := keylist.Certificates(s, r.filter.Slot, r.filter.Text, r.filter.Show)
+	t := keyTable[certificateRow]{Path: "/certificates", Sort: r.sort, Filter: r.filter, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: certificateChoices}
+	t.List = listing.Map(listing.New(r.list, all, coverageRows, keylist.CertificateColumns...), func(c keylist.Certificate) certificateRow { return newCertificateRow(s, c) })
+	return page{Name: "certificates", Title: "Certificates", Nav: "/certificates", Live: true, Data: t}
+}
+
+func newCertificateRow(s *situation.Situation, c keylist.Certificate) certificateRow {
+	row := certificateRow{Certificate: c}
+	if c.Brief != nil && !c.Renewed {
+		row.Expiry = keylist.ExpiryMark(c.Brief, s.Now)
+	}
+	if k := c.Keyless; k != nil {
+		for node, why := range k.Reasons {
+			if !strings.HasPrefix(why, node) { // names stay as they are
+				k.Reasons[node] = words.Sentence(why)
+			}
+		}
+		row.Places = newDataRow(keysync.DataObject{Nodes: k.Nodes, Reasons: k.Reasons})
+	} else if node := activeOn(s, c.Slot, c.Key.Holders); node != "" {
+		row.Path = pathOn(s.Node, node, paths.Certificate(c.Slot, c.Key.Key.Fingerprint))
+	}
+	return row
+}

@@ -1,0 +1,126 @@
+package webconf
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/keylist"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
+	"github.com/labstack/echo/v4"
+)
+
+// The list of all keys, and what it shares with the matrix of keys and nodes.
+
+// A keyRequest is what somebody asks of a list of keys.
+type keyRequest struct {
+	path   string
+	filter situation.KeyFilter
+	sort   string
+	list   listing.Request
+	form   *form // that accepts keys; nil unless it was sent
+	may    func(cluster.Permission, string) bool
+}
+
+// A keyTable is a page of keys with its filter.
+type keyTable[Row any] struct {
+	listing.List[Row]
+	Path, Sort   string
+	Filter       situation.KeyFilter
+	Slots, Nodes []string // to filter by
+	Choices      []choice // to filter by
+	Summary      coverage.Summary
+	Picks        bool // some rows can be selected, to accept them
+}
+
+// A keyStart is the beginning of a row.
+type keyStart struct {
+	*coverage.KeyCoverage
+	Copies keylist.Copies
+	Pick   *keyPick // nil if the table has no such column
+}
+
+// A keyPick is the checkbox of a row.
+type keyPick struct {
+	Value   string // empty if the row has none
+	Checked bool
+}
+
+// Filtered reports whether only some keys are shown.
+func (t keyTable[Row]) Filtered() bool { return t.Filter != situation.KeyFilter{} }
+
+func (c *call) coverageFilter() (situation.KeyFilter, error) {
+	return situation.NewKeyFilter(c.QueryParam("slot"), c.QueryParam("show"), c.QueryParam("node"), keylist.ParseQuery(c.QueryParam("text")).Text)
+}
+
+func (c *call) showKeyList(list func(*situation.Situation, keyRequest) page, path string, f *form) (err error) {
+	r := keyRequest{path: path, sort: c.QueryParam("sort"), form: f, may: c.may}
+	if r.filter, err = c.coverageFilter(); err != nil {
+		return err
+	}
+	if r.list, err = c.sorted(path, r.filter.Query(), ""); err != nil {
+		return err
+	}
+	return c.show(list(c.look(), r))
+}
+
+// sorted is listing with a default order, and with links that have only the given filter: the request may have a PIN in a URI.
+func (c *call) sorted(path string, filter url.Values, order string) (listing.Request, error) {
+	filter.Set("sort", cmp.Or(c.QueryParam("sort"), order))
+	filter.Set("page", c.QueryParam("page"))
+	r, err := listing.Parse(path, filter)
+	if err != nil {
+		return r, echo.NewHTTPError(http.StatusBadRequest, err.Error())
+	}
+	return r, nil
+}
+
+func newKeyTable[Row any](s *situation.Situation, r keyRequest, keys keylist.List, columns []listing.Column[keylist.Key], row func(keyStart) Row) keyTable[Row] {
+	shown := listing.New(r.list, keys.Keys, coverageRows, columns...)
+	t := keyTable[Row]{Path: r.path, Sort: r.sort, Filter: r.filter, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Summary: s.Summary}
+	for _, c := range situation.KeyChoices {
+		t.Choices = append(t.Choices, choice{Value: c.Word, Words: c.Text})
+	}
+	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.may(cluster.MayManageKeys, k.Slot) }
+	if t.Picks = slices.ContainsFunc(shown.Rows, acceptable); t.Picks {
+		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})
+	}
+	t.List = listing.Map(shown, func(k keylist.Key) Row {
+		start := keyStart{KeyCoverage: k.KeyCoverage, Copies: keylist.CopiesOf(s, k.KeyCoverage)}
+		if value := k.Key.Fingerprint + " " + k.Slot; acceptable(k) {
+			start.Pick = &keyPick{value, r.form.Has("key", value)}
+		} else if t.Picks {
+			start.Pick = &keyPick{}
+		}
+		return row(start)
+	})
+	return t
+}
+
+type keyRow struct {
+	keyStart
+	Cert     keylist.Certified
+	Expiry   words.Mark
+	BackedUp backedup.Key
+}
+
+func allKeysPage(c *call) error { return c.showKeyList(newKeysPage, "/keys", nil) }
+
+func newKeysPage(s *situation.Situation, r keyRequest) page {
+	list := keylist.Select(s, r.filter)
+	t := newKeyTable(s, r, list, list.Columns(), func(k keyStart) keyRow {
+		row := keyRow{keyStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: backedup.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
+		if b := row.Cert.Current(); b != nil {
+			row.Expiry = keylist.ExpiryMark(b, s.Now)
+		}
+		return row
+	})
+	return page{Name: "keys", Title: "Keys", Nav: "/keys", Live: true, Form: r.form, Data: t}
+}
