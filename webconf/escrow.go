@@ -80,6 +80,11 @@ func newEscrowView(s *situation.Situation, r listing.Request) escrowView {
 	return v
 }
 
+// HasMaster reports whether a node has the master escrow key for new keys.
+func (v escrowView) HasMaster() bool {
+	return slices.ContainsFunc(v.Masters, func(m escrow.Master) bool { return v.Used(m) && len(m.Nodes) > 0 })
+}
+
 // DefaultChoices are the slots that can be the default.
 func (v escrowView) DefaultChoices() []choice {
 	list := choices(v.Defaults)

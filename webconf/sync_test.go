@@ -123,12 +123,17 @@ func TestCarryWithOneLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the closed slot is named", func() bool {
-		return strings.Contains(b.get("/backups").text(), "A new backup lacks 1 key: slot CA is closed.")
+		return strings.Contains(b.get("/backups").text(), "A new backup would lack 1 key. Closed there: CA.")
 	})
 	b.get("/backups").wants(t, http.StatusOK, "Download backup of node2") // the only one with the key
 	if name := b.post("/on/node2/backups/file").header.Get("Content-Disposition"); !strings.Contains(name, "-node2-") {
 		t.Errorf("the download is %q", name)
 	}
+	if page := b.get("/backups").body; strings.Count(page, `" checked>`) != 3 || !strings.Contains(page, `name="on-form" value="now"`) {
+		t.Errorf("not all nodes are selected for a backup: %s", page)
+	}
+	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups", "on", "node2", "on", "node3")).wants(t, http.StatusOK, "-node2-", "-node3-", "1 key of slot CA")
+	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups")).wants(t, http.StatusUnprocessableEntity, "Select at least one node")
 	b.get("/on/node2/backups/drills").wants(t, http.StatusOK, "Run a drill on node2")
 
 	auditor := first.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -178,33 +177,26 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.see("wrong")
 	b.login(d.Nodes[0].WebConf, d.Admin)
 	b.screenshot("story-1-status")
-	b.menu("PKCS#11 slots")
+	b.menu("Slots")
 	b.see("demo-ca")
 	b.see("Active")
 	b.screenshot("story-2-slots")
-	b.menu("Key coverage")
+	b.visit(d.Nodes[0].WebConf + "/coverage")
 	b.see(demo.StoryLabel)
 	b.see("missing on some nodes")
 	b.see("only on node1")
 	b.screenshot("story-3-coverage")
 
-	b.visit(d.Nodes[0].WebConf + "/sync?slot=" + url.QueryEscape(d.Slots[0].Label))
-	b.see("is missing 1 key")
+	b.visit(d.Nodes[0].WebConf + "/sync")
+	b.see("1 key from node1 for node2 and node3")
 	b.screenshot("story-4-plan")
-	b.send("Create package")
-	b.reloadUntil("The package has been created")
-	b.click("Show package")
-	b.see("Receipts")
-	b.screenshot("story-5-package")
-	b.click("Download")
+	b.click("Download package")
 	file := b.downloaded()
+	b.see("Pending on node2, node3") // without a reload
+	b.screenshot("story-5-package")
 
-	b.do("switch to node2", chromedp.Click(chromedp.Search(`//header//a[contains(normalize-space(.), "node2")]`), chromedp.NodeVisible))
-	b.see("Log in")
-	b.login(d.Nodes[1].WebConf, d.Admin)
-	b.menu("Key synchronization")
 	b.do("choose the file", chromedp.SetUploadFiles(chromedp.CSS(`input[type=file]`), []string{file}))
-	b.click("Upload and preview")
+	b.send("Upload to node2")
 	b.see("Import preview")
 	b.see(demo.StoryLabel)
 	b.see("1 key to import")
@@ -216,7 +208,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.reloadUntil("Imported 1 Already there 0")
 	b.screenshot("story-7-imported")
 	d.must(t, 2, "", "sync", "import", file) // node3, by command line
-	b.menu("Key coverage")
+	b.visit(d.Nodes[0].WebConf + "/coverage")
 	b.reloadUntil("Any one node can fail without losing a key")
 	b.screenshot("story-8-complete")
 	b.menu("Audit log")
@@ -226,6 +218,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.visit(d.Nodes[0].WebConf + "/sync")
 	b.reloadUntil("Imported on both nodes")
 	signAfterStory(t, d)
+	b.do("open the menu", chromedp.Click(chromedp.CSS(".personal summary")))
 	b.click("Log out")
 	b.see("Log in")
 }
