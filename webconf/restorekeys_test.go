@@ -215,7 +215,7 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.do(chromedp.Navigate(a.site.URL+"/login"), chromedp.WaitVisible(chromedp.ID("login-name")), chromedp.SendKeys(chromedp.ID("login-name"), testAccount),
-		chromedp.SendKeys(chromedp.ID("login-password"), testPassword+"\r"), chromedp.WaitVisible(chromedp.ID("menu")))
+		chromedp.SendKeys(chromedp.ID("login-password"), testPassword+"\r"), chromedp.WaitVisible(chromedp.ID("counters")))
 	c.tour([]seen{
 		at(a, "restore-keys", "/backups/keys"), at(a, "restore-keys-preview", "/backups/keys/"+open.ID), at(a, "smart-cards", "/backups/cards"),
 		at(a, "drill", "/backups/drills"), at(a, "drill-result", paths.Drill(a.State().Backup.Drills[0].ID)), at(a, "backups", "/backups"),
