@@ -22,5 +22,5 @@ func TestOneLoginInABrowser(t *testing.T) {
 	signsAs(t, two, "www", files.certificate("www"))
 
 	results := one.loggedIn(t).post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "web", "mode", cluster.Manual, "code", testCode, "again", testCode)...)
-	c.look(t, []seen{at(one, "on-node", "/on/node2/protection"), at(one, "results", results.location())})
+	c.look(t, []seen{at(one, "on-node", "/on/node2/protection"), at(one, "results", results.location()), at(one, "choice", "/new-slot?label=web")})
 }

@@ -151,7 +151,7 @@ var (
 	formWithID = regexp.MustCompile(`<form[^>]* id=`)
 )
 
-// pages: each page reads the same through another node, and each of its forms can be sent.
+// pages: each page loses nothing on its way from another node, and each of its forms can be sent.
 func (o oneLogin) pages(t *testing.T) {
 	direct := o.two.loggedIn(t)
 	for _, r := range consoleRoutes() {
@@ -168,10 +168,18 @@ func (o oneLogin) pages(t *testing.T) {
 		}
 		got.wants(t, http.StatusOK, "on node2")
 		shown := mainPart.FindString(got.body)
-		for _, tag := range []string{"<h2", "<table", "<form", "<select", "<button", "<details", `type="password"`, `type="file"`} {
-			if a, b := strings.Count(shown, tag), strings.Count(mainPart.FindString(want.body), tag); a != b && page != "/identity/keys" { // without the owner's form
-				t.Errorf("%s: %d times %s, and at node2 %d", page, a, tag, b)
+		drawn, err := o.ask(t, o.one.State().Accounts[testAccount], get, page)
+		if err != nil || drawn.Page == nil {
+			t.Fatalf("%s: %+v, %v", page, drawn, err)
+		}
+		blocks := drawn.Page.Lead + drawn.Page.Actions + drawn.Page.Content
+		for _, tag := range []string{"<h2", "<table", "<form", "<input", "<select", "<button", "<details"} {
+			if a, b := strings.Count(shown, tag), strings.Count(blocks, tag); a != b {
+				t.Errorf("%s: %d times %s, and node2 has drawn %d", page, a, tag, b)
 			}
+		}
+		if strings.Contains(blocks, `href="https://127.`) {
+			t.Errorf("%s links to the address of a node", page)
 		}
 		for _, m := range formAction.FindAllStringSubmatch(shown, -1) {
 			action, _, _ := strings.Cut(html.UnescapeString(m[1]), "?")
@@ -395,7 +403,10 @@ func (o oneLogin) offline(t *testing.T) {
 		t.Fatal("no way to complete it")
 	}
 	again := o.alice.get(html.UnescapeString(link[1]))
-	again.has(t, `value="later"`, `value="manual" checked`)
+	again.has(t, `value="later"`, `value="manual" checked`, `value="node3" checked`)
+	if strings.Contains(again.body, `value="node1" checked`) {
+		t.Error("a node is selected that was not")
+	}
 	if strings.Contains(results.body+again.body, "horse") {
 		t.Error("the code was kept")
 	}

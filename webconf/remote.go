@@ -27,6 +27,7 @@ var forwardable = []string{
 	"GET /new-slot", "GET /slots/:label/token", "GET /slots/:label/forget", "POST /slots/:label/forget", "POST /slots/:label/admit",
 	"POST /slots/:label/level", "POST /slots/:label/uses", "POST /slots/:label/rotation",
 	"GET /slots/:label/mode", "GET /slots/:label/activate", "GET /slots/:label/test", "GET /slots/:label/remove",
+	"GET /slots/:label/deactivate", "GET /slots/:label/code", "GET /slots/:label/rotate",
 
 	"GET /slots/:label/new-key", "POST /slots/:label/new-key", "GET /slots/:label/import-key", "POST /slots/:label/import-key",
 	"GET /coverage/:label/:fingerprint", "GET /coverage/:label/:fingerprint/certificate", "POST /coverage/:label/:fingerprint/certificate",

@@ -3,6 +3,7 @@ package webconf
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/internal/httperr"
@@ -38,8 +39,13 @@ func resultsPage(c *call) error {
 	if nodes := run.Remaining(); len(nodes) > 0 {
 		v.Again = formAgain(run, nodes)
 	}
+	path, _, _ := strings.Cut(run.Page, "?")
 	for _, r := range run.Results {
-		v.Rows = append(v.Rows, newResultRow(c.look(), r, cmp.Or(run.Page, "/")))
+		row := newResultRow(c.look(), r, cmp.Or(run.Page, "/"))
+		if strings.HasPrefix(row.Link.Path, paths.On(r.Node, "/")) && !c.srv.routeOf(get, path).forwards() {
+			row.Link = crumb{} // only this node shows that form
+		}
+		v.Rows = append(v.Rows, row)
 		if r.Outcome == forward.Done {
 			v.Done++
 			v.Next = cmp.Or(v.Next, localPath(r.Next))
