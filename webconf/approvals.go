@@ -124,7 +124,7 @@ func showApproval(c *call, f *form) error {
 		return err
 	}
 	v := newRequestView(c.look(), a, c.srv.kept.get(id))
-	p := page{Name: "approval", Title: PolicyWord(a.Act), Nav: "/approvals", Form: f}
+	p := page{Name: "approval", Title: PolicyWord(a.Act), Nav: paths.Approvals, Live: !a.MayDecide, Form: f} // what somebody approves does not change under their eyes
 	if a.MayDecide && !a.Voted {
 		if v.Sign, err = c.m.Approvals.SignOptions(c.actor, id); err != nil {
 			v.NoSign = err.Error()

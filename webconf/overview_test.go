@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -223,6 +224,14 @@ func TestOverviewOfARealCluster(t *testing.T) {
 		}
 		if text := auditor.get("/").text(); strings.Contains(text, "Change the authentication mode") || strings.Contains(text, "Download") {
 			t.Errorf("an auditor is offered a task: %s", text)
+		}
+	})
+
+	t.Run("alerts lead to pages", func(t *testing.T) {
+		for _, p := range withCustody(degraded(withHistory(plainSituation(3, 4, 12), 5, "text")), "text").Problems() {
+			if link, err := url.Parse(p.Path); err != nil || a.web.routeOf(get, link.EscapedPath()).path == "" {
+				t.Errorf("%s leads to %s", p.Kind, p.Path)
+			}
 		}
 	})
 

@@ -41,7 +41,7 @@ func allWaitingKeys(waiting []keysync.Waiting, may func(cluster.Permission, stri
 			w := newWaitingKeys(slot.Slot, keys)
 			w.Do, w.ID, w.Title, w.Effect = do, overview.KeysAnchor(do, slot.Slot), title, effect
 			w.May, w.MayDelete = may(cluster.MaySynchronize, slot.Slot), may(cluster.MayManageKeys, slot.Slot)
-			if w.Head = columns(w.ID+"-h", "Select|pick", "Key", "Fingerprint|extra", where, next); !w.May {
+			if w.Head = columns(w.ID+"-h", "Select|pick", "Key", "Fingerprint|extra", where, next+"|loose"); !w.May {
 				w.Head.Headings = w.Head.Headings[1:]
 			}
 			list = append(list, w)

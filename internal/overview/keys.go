@@ -6,6 +6,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // A seatState is the state of a slot on one of its nodes.
@@ -17,29 +18,26 @@ const (
 	active
 )
 
-func stateOf(state cluster.SeatState, closedBy string) seatState {
+func stateOf(t situation.Token) seatState {
 	switch {
-	case state == cluster.Active:
+	case t.Active():
 		return active
-	case state == cluster.Down && closedBy != "":
+	case t.Online && t.State == cluster.Down && t.ClosedBy != "":
 		return resting
 	}
 	return unavailable
 }
 
 func (s *survey) readSeats() {
-	s.seats = map[string]map[string]seatState{}
-	for label, slot := range s.State.Slots {
+	s.seats, s.modes = map[string]map[string]seatState{}, map[string]string{}
+	for _, label := range s.SlotLabels() {
+		tokens := s.Tokens(label)
 		s.seats[label] = map[string]seatState{}
-		for name, seat := range slot.Seats {
-			if s.seats[label][name] = unavailable; s.Seen[name].Answers {
-				s.seats[label][name] = stateOf(seat.State, seat.ClosedBy)
-			}
+		for _, t := range tokens {
+			s.seats[label][t.Node] = stateOf(t)
 		}
-	}
-	for _, own := range s.Slots { // known better here than by the cluster
-		if seats := s.seats[own.Label]; seats != nil {
-			seats[s.Node] = stateOf(own.State, own.ClosedBy)
+		if modes := tokens.Modes(); len(modes) == 1 {
+			s.modes[label] = modes[0].Value
 		}
 	}
 }

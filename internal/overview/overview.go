@@ -5,13 +5,10 @@ package overview
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
-	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -83,6 +80,7 @@ type survey struct {
 	*situation.Situation
 	backups situation.Backups
 	seats   map[string]map[string]seatState // by slot and node
+	modes   map[string]string               // of the slots that have one on all nodes
 	keys    tally
 	bySlot  map[string]*tally
 }
@@ -131,9 +129,9 @@ func (s *survey) nodeRows(alerts []situation.Alert) (list []Node) {
 }
 
 func (s *survey) slotRows() (list []Slot) {
-	for _, label := range slices.Sorted(maps.Keys(s.State.Slots)) {
+	for _, label := range s.SlotLabels() {
 		t := s.bySlot[label]
-		row := Slot{Label: label, Mode: modeOf(s.State.Slots[label]), Keys: t.all, seats: len(s.seats[label])}
+		row := Slot{Label: label, Mode: s.modes[label], Keys: t.all, seats: len(s.seats[label])}
 		for _, state := range s.seats[label] {
 			switch state {
 			case active:
@@ -148,17 +146,6 @@ func (s *survey) slotRows() (list []Slot) {
 	trouble := func(s Slot) int { return max(badness(s.tone()), badness(mute)) }
 	slices.SortStableFunc(list, func(a, b Slot) int { return cmp.Compare(trouble(b), trouble(a)) })
 	return list
-}
-
-func modeOf(slot cluster.Slot) (mode string) {
-	for _, seat := range slot.Seats {
-		own := slots.ModeOf(seat.Mode, seat.CodeFacts)
-		if mode != "" && own != mode {
-			return ""
-		}
-		mode = own
-	}
-	return mode
 }
 
 func (s *survey) activeCell(row Slot) Cell {

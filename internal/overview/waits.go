@@ -34,14 +34,14 @@ func Waits(v *situation.Situation, actor cluster.Actor) (list []Wait) {
 	}
 	list = append(list, custodianWaits(v, actor.Name)...)
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
-		var nodes []string
+		var nodes situation.SomeNodes
 		for _, g := range slots.Guests(v.State, label) {
 			if !g.Custodians { // those are among the needs of their node
 				nodes = append(nodes, g.Node)
 			}
 		}
 		if nodes != nil {
-			list = append(list, Wait{"Admit " + nodeWords(nodes), "Slot " + label, "", "a security officer", paths.Slot(label) + "#guests", may(cluster.MayManageCodes, label)})
+			list = append(list, Wait{"Admit " + nodes.String(), "Slot " + label, "", "a security officer", paths.Slot(label) + "#guests", may(cluster.MayManageCodes, label)})
 		}
 	}
 	for _, w := range v.Waiting {
@@ -57,14 +57,6 @@ func Waits(v *situation.Situation, actor cluster.Actor) (list []Wait) {
 	return list
 }
 
-// nodeWords names a few nodes, and counts many.
-func nodeWords(nodes []string) string {
-	if len(nodes) > 4 {
-		return words.Plural(len(nodes), "node")
-	}
-	return words.And(nodes)
-}
-
 // KeysAnchor is the id of the keys of a slot that wait for one kind of decision. Labels can contain anything.
 func KeysAnchor(do, slot string) string { return fmt.Sprintf("%s-%x", do, slot) }
 
@@ -72,7 +64,7 @@ func KeysAnchor(do, slot string) string { return fmt.Sprintf("%s-%x", do, slot) 
 func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 	type need struct{ slot, purpose string }
 	var order []need
-	nodes, least := map[need][]string{}, map[need]acts.ShareNeed{}
+	nodes, least := map[need]situation.SomeNodes{}, map[need]acts.ShareNeed{}
 	for _, name := range v.Names() {
 		for _, n := range v.NeedsOf(name) {
 			if n.Purpose == acts.ForOpening && n.Have == 0 && v.State.Slots[n.Slot].Seats[name].ClosedBy != "" {
@@ -90,7 +82,7 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 	}
 	for _, at := range order {
 		n := least[at]
-		w := Wait{Task: custodianTasks[n.Purpose], Object: "Slot " + n.Slot, Detail: "on " + nodeWords(slices.Compact(nodes[at])), For: "its custodians", Path: "/activate"}
+		w := Wait{Task: custodianTasks[n.Purpose], Object: "Slot " + n.Slot, Detail: "on " + slices.Compact(nodes[at]).String(), For: "its custodians", Path: "/activate"}
 		if w.Task == "" { // of a newer version
 			w.Task = "Enter passphrase"
 		}
