@@ -46,7 +46,7 @@ groups:
       - alert: KeysNotListed
         expr: max without (instance, what) (keyferry_overdue_seconds{what="keys"}) > 60
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.node }} cannot list the keys of slot {{ $labels.name }}. Its status page says why." }
+        annotations: { summary: "{{ $labels.node }} cannot list the keys of slot {{ $labels.name }}. Its console says why." }
 
   - name: keyferry-backups
     rules:
@@ -96,7 +96,7 @@ groups:
           or min without (instance) (keyferry_certificate_expiry_timestamp_seconds{kind="tls"}) - time() < 10 * 86400
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "The {{ $labels.kind }} certificate of {{ or $labels.node \"the cluster\" }} is due for renewal. The status page says what to do." }
+        annotations: { summary: "The {{ $labels.kind }} certificate of {{ or $labels.node \"the cluster\" }} is due for renewal. The console says what to do." }
       - alert: ClusterCertificateExpiring
         expr: min without (instance) (keyferry_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         for: 15m
@@ -118,7 +118,7 @@ groups:
         expr: max without (instance, state) (keyferry_slot_certificates{state="expiring"}) > 0
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "Certificates in slot {{ $labels.slot }} that are due for renewal: {{ $value }}. The status page names their keys." }
+        annotations: { summary: "Certificates in slot {{ $labels.slot }} that are due for renewal: {{ $value }}. The console names their keys." }
       - alert: CACertificateExpiring
         expr: |
           min without (instance) (
@@ -131,9 +131,9 @@ groups:
       - alert: SlotCertificateExpired
         expr: max without (instance, state) (keyferry_slot_certificates{state="expired"}) > 0
         labels: { severity: critical }
-        annotations: { summary: "Certificates in slot {{ $labels.slot }} that have expired: {{ $value }}. The status page names their keys." }
+        annotations: { summary: "Certificates in slot {{ $labels.slot }} that have expired: {{ $value }}. The console names their keys." }
 
-  # Everything else on the status page, such as a full disk, a failed restart or notifications that cannot be delivered.
+  # Everything else under Alerts, such as a full disk, a failed restart or notifications that cannot be delivered.
   # The kinds that are left out have a rule above. guides/notifications.md lists all kinds.
   - name: keyferry-problems
     rules:
@@ -143,11 +143,11 @@ groups:
             kind!~"no_majority|module_down|slot_closed|owner_expires|identity_expires|console_certificate_expires|certificate_expires"}) > 0
         for: 5m
         labels: { severity: critical }
-        annotations: { summary: "Problem {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. The status page says what to do." }
+        annotations: { summary: "Problem {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. The console says what to do." }
       - alert: StatusWarning
         expr: |
           max without (instance, severity) (keyferry_problem{severity="warn",
             kind!~"node_offline|slot_closed|no_backups|drill_due|owner_expires|identity_expires|tls_certificate_expires|console_certificate_expires|certificate_expires"}) > 0
         for: 1h
         labels: { severity: warning }
-        annotations: { summary: "Warning {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. The status page says what to do." }
+        annotations: { summary: "Warning {{ $labels.kind }} on {{ or $labels.node \"the cluster\" }}. The console says what to do." }
