@@ -71,6 +71,7 @@ func powerCut(all, t *testing.T, d *testDemo) {
 	})
 
 	a.login(d.Nodes[0].WebConf, d.Admin)
+	a.menu("Slots")
 	a.menu("Activation")
 	a.reloadUntil("Closed on node1, node2 and node3")
 	a.screenshot("power-1-closed")
@@ -146,6 +147,7 @@ func (b *tab) becomeCustodian(webconf string, p demoPerson) {
 func (b *tab) contribute(webconf string, p demoPerson) {
 	b.t.Helper()
 	b.login(webconf, demo.ReadyAdmin{User: p.name, Password: p.own()})
+	b.menu("Slots")
 	b.menu("Activation")
 	b.reloadUntil("of 2")
 	b.fill("passphrase", "passphrase of "+p.name)
