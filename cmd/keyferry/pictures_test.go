@@ -34,8 +34,8 @@ func TestPictures(t *testing.T) {
 		name, path, shows string
 		height            int64
 	}{
-		{"overview", "/", demo.ManualSlot, 720},
-		{"keys", "/coverage", demo.IssuingLabel, 600},
+		{"overview", "/", "All 5 keys are usable and backed up", 690},
+		{"keys", "/keys", demo.IssuingLabel, 600},
 		{"key", paths.Key(issuing.Slot, issuing.Key.Fingerprint), demo.StoryLabel, 800},
 		{"new-slot", "/new-slot", "node1", 800},
 		{"backups", paths.Backups, "backup-server", 720},
