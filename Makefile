@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-to
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client examples test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client examples test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-console bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -173,6 +173,9 @@ load: deps-demo ## crowds and attackers at one node for LOADTIME (default 30s), 
 
 bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 10 minutes plus LOADTIME (10m)
 	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md -fullload $(or $(LOADTIME),10m)
+
+bench-console: deps-demo ## idle memory, and pages with 5,000 keys on five nodes: to bench/RESULTS.md, in 2 minutes
+	$(GO) test -run '^$$' -bench 'Console$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
 bench-sizes: deps-demo ## detection, import and synchronization with 100 to 15,000 objects on a token: to bench/RESULTS.md, in 15 minutes
 	$(GO) test -run '^$$' -bench 'Sizes$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md

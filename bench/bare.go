@@ -24,6 +24,7 @@ import "C"
 
 import (
 	"crypto/rsa"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"math/big"
@@ -137,13 +138,45 @@ func (t *Token) FillEC(id []byte, label string) (key pkcs11.ObjectHandle, err er
 	if err != nil {
 		return 0, err
 	}
-	for _, h := range []pkcs11.ObjectHandle{public, private} {
-		key, err = t.bare.ctx.CopyObject(t.s, h, []*pkcs11.Attribute{attr(pkcs11.CKA_TOKEN, true)})
+	return t.store(public, private)
+}
+
+// FillCertified is FillEC with a certificate, which certify makes for the uncompressed point of the key.
+func (t *Token) FillCertified(id []byte, label string, certify func(point []byte) (*x509.Certificate, error)) error {
+	t.bare.mu.Lock()
+	defer t.bare.mu.Unlock()
+	public, private, err := t.generate(false, id, label)
+	if err != nil {
+		return err
+	}
+	point, err := t.bare.ctx.GetAttributeValue(t.s, public, []*pkcs11.Attribute{attr(pkcs11.CKA_EC_POINT, nil)})
+	if err != nil {
+		return err
+	}
+	c, err := certify(point[0].Value[2:]) // without the header of its OCTET STRING
+	if err != nil {
+		return err
+	}
+	certificate, err := t.bare.ctx.CreateObject(t.s, []*pkcs11.Attribute{
+		attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), attr(pkcs11.CKA_CERTIFICATE_TYPE, pkcs11.CKC_X_509), attr(pkcs11.CKA_TOKEN, false),
+		attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_LABEL, label), attr(pkcs11.CKA_SUBJECT, c.RawSubject), attr(pkcs11.CKA_VALUE, c.Raw),
+	})
+	if err != nil {
+		return err
+	}
+	_, err = t.store(public, private, certificate)
+	return err
+}
+
+// store moves objects from the session to the token, and returns the last one.
+func (t *Token) store(objects ...pkcs11.ObjectHandle) (last pkcs11.ObjectHandle, err error) {
+	for _, h := range objects {
+		last, err = t.bare.ctx.CopyObject(t.s, h, []*pkcs11.Attribute{attr(pkcs11.CKA_TOKEN, true)})
 		if err := errors.Join(err, t.bare.ctx.DestroyObject(t.s, h)); err != nil {
 			return 0, err
 		}
 	}
-	return key, nil
+	return last, nil
 }
 
 func (t *Token) generate(token bool, id []byte, label string) (public, private pkcs11.ObjectHandle, err error) {
@@ -182,6 +215,17 @@ func (t *Token) find(class uint, id []byte) (pkcs11.ObjectHandle, error) {
 		return 0, ErrNoKey
 	}
 	return found[0], nil
+}
+
+// Relabel gives the private key with an ID another label.
+func (t *Token) Relabel(id []byte, label string) error {
+	t.bare.mu.Lock()
+	defer t.bare.mu.Unlock()
+	key, err := t.find(pkcs11.CKO_PRIVATE_KEY, id)
+	if err != nil {
+		return err
+	}
+	return t.bare.ctx.SetAttributeValue(t.s, key, []*pkcs11.Attribute{attr(pkcs11.CKA_LABEL, label)})
 }
 
 // ReadNames finds all objects and reads their labels and IDs, which is the only way in PKCS#11 to notice that one was renamed.

@@ -35,7 +35,6 @@ func BenchmarkCluster(b *testing.B) {
 		name string
 		run  func(*testing.B, *table)
 	}{
-		{"Idle", f.idle},
 		{"Logins", f.logins},
 		{"Pages", f.pages},
 		{"Killed", func(b *testing.B, t *table) {

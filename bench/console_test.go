@@ -113,7 +113,7 @@ func (f *fleet) logins(b *testing.B, t *table) {
 	}
 	time.Sleep(time.Second)
 	own, worker := d.memory(b)
-	t.add(fmt.Sprintf("the same after %d log-ins, one second later", people), fmt.Sprintf("%.0f + %.0f MiB", own, worker), "", "")
+	t.add(fmt.Sprintf("memory of daemon + worker after %d log-ins, one second later", people), fmt.Sprintf("%.0f + %.0f MiB", own, worker), "", "")
 	t.add("log-in with a password", "median "+ms(l.median()), "", "")
 }
 
@@ -123,17 +123,19 @@ func (f *fleet) pages(b *testing.B, t *table) {
 	browser := f.browser(b, d)
 	for _, page := range []string{"/slots", "/coverage"} {
 		var l load
-		l.run(b, 8, round, func(int) error {
-			resp, err := browser.Get(d.console + page)
-			if err != nil {
-				return err
-			}
-			defer resp.Body.Close()
-			if _, err := io.Copy(io.Discard, resp.Body); err != nil || resp.StatusCode != http.StatusOK {
-				return fmt.Errorf("%s: %s, %v", page, resp.Status, err)
-			}
-			return nil
-		})
+		l.run(b, 8, round, func(int) error { return fetch(browser, d.console+page) })
 		t.add("page "+page+" with a session, 8 browsers", l.String(), "", "")
 	}
+}
+
+func fetch(browser *http.Client, address string) error {
+	resp, err := browser.Get(address)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if _, err := io.Copy(io.Discard, resp.Body); err != nil || resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s, %v", address, resp.Status, err)
+	}
+	return nil
 }

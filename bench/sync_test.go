@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -46,11 +47,19 @@ type benchCluster struct {
 	primes []*big.Int
 }
 
-func newCluster(b *testing.B, nodes int) *benchCluster {
+func newCluster(b *testing.B, nodes int) *benchCluster { return newClusterWith(b, nodes, "") }
+
+// newClusterWith gives each node a copy of the tokens in a directory, unless that is empty.
+func newClusterWith(b *testing.B, nodes int, tokens string) *benchCluster {
 	c := &benchCluster{}
 	for i := range nodes {
 		dir := b.TempDir()
 		soft := hsmtest.SoftHSM(b, dir)
+		if tokens != "" {
+			if err := os.CopyFS(filepath.Join(dir, "tokens"), os.DirFS(tokens)); err != nil {
+				b.Fatal(err)
+			}
+		}
 		address := free(b)
 		n, err := node.Open(b.Context(), node.Config{
 			Name: fmt.Sprintf("node%d", i+1), Dir: filepath.Join(dir, "data"), Version: "bench", PeerListen: address, PeerAddress: address, WebURL: "https://" + free(b),
@@ -61,6 +70,9 @@ func newCluster(b *testing.B, nodes int) *benchCluster {
 		}
 		b.Cleanup(n.Close)
 		c.join(b, n)
+		if i > 0 && tokens != "" { // one program is enough, and each takes seconds to load a full token
+			continue
+		}
 		bare, err := OpenBare(soft.Path, soft.Env["SOFTHSM2_CONF"], dir)
 		if err != nil {
 			b.Fatal(err)
