@@ -66,8 +66,9 @@ type KeyCoverage struct {
 	first   likeness  // of them
 	unlike  bool      // not all have the same names and objects, or these need a closer look
 
-	obstacle  string
-	presences presenceSet // of Nodes, if a Cache has made the key
+	obstacle   string
+	unhindered bool
+	presences  presenceSet // of Nodes, if a Cache has made the key
 }
 
 // A likeness is equal for copies with the same names and objects.
@@ -81,6 +82,9 @@ func likenessOf(h cluster.Held) likeness { return likeness{h.ID, h.Label, h.Stor
 
 // WhyStays says why the key cannot be copied, and what to do.
 func (k KeyCoverage) WhyStays() string { return ObstacleWords(k.obstacle) }
+
+// Unhindered reports whether it is known that no copy of the key has an obstacle.
+func (k KeyCoverage) Unhindered() bool { return k.unhindered }
 
 // A KeyName identifies a key.
 type KeyName struct {
@@ -224,8 +228,9 @@ func (k *KeyCoverage) add(node string, h cluster.Held) {
 		k.Key.Type = h.Type
 	}
 	if len(k.Holders) == 0 {
-		k.first = likenessOf(h)
+		k.first, k.unhindered = likenessOf(h), true
 	}
+	k.unhindered = k.unhindered && h.Obstacle == ""
 	k.Differ, k.unlike = k.Differ || k.first.certs != h.Certs, k.unlike || k.first != likenessOf(h) || mayBeAside(h)
 	k.Holders = append(k.Holders, node)
 	k.Certs = max(k.Certs, h.Certificates)

@@ -76,18 +76,13 @@ func (v *Situation) Copies() []SlotCopies {
 }
 
 func (s *SlotCopies) count(k *coverage.KeyCoverage) {
-	var gap, incomplete, unknown bool
-	for _, p := range k.Nodes {
-		gap = gap || p.Gap() || p == coverage.Removed
-		incomplete = incomplete || p == coverage.Incomplete
-		unknown = unknown || p == coverage.Unknown || p == coverage.SlotDown
-	}
+	gap := k.Has(coverage.Missing, coverage.Differs, coverage.NotExtractable, coverage.Removed)
 	switch {
 	case gap && k.Accepted == nil:
 		s.Missing++
-	case incomplete:
+	case k.Incomplete():
 		s.Incomplete++
-	case unknown:
+	case k.Has(coverage.Unknown, coverage.SlotDown):
 		s.Unknown++
 	case gap:
 		s.Accepted++
@@ -97,6 +92,9 @@ func (s *SlotCopies) count(k *coverage.KeyCoverage) {
 // offer adds a key to the offer of each node that can export it. The receivers may be offline or closed, which is what files are for:
 // then their last report counts.
 func (v *Situation) offer(offers map[string]Offer, k *coverage.KeyCoverage) {
+	if k.Complete() {
+		return
+	}
 	seats, reports := v.State.Slots[k.Slot].Seats, v.State.Keys[k.Slot]
 	var to []string
 	for name, p := range k.Nodes {
@@ -133,9 +131,12 @@ type Lack struct {
 
 // BackupLacks returns that for each node, by the last reports.
 func (v *Situation) BackupLacks() map[string]Lack {
-	all := map[string]int{}
+	all, hindered := map[string]int{}, map[string][]string{}
 	for i := range v.Coverage {
-		all[v.Coverage[i].Slot]++
+		k := &v.Coverage[i]
+		if all[k.Slot]++; !k.Unhindered() {
+			hindered[k.Slot] = append(hindered[k.Slot], k.Key.Fingerprint)
+		}
 	}
 	lacks := map[string]Lack{}
 	for _, label := range slices.Sorted(maps.Keys(all)) {
@@ -143,7 +144,7 @@ func (v *Situation) BackupLacks() map[string]Lack {
 			l := lacks[name]
 			switch seat, seated := v.State.Slots[label].Seats[name]; {
 			case seat.State == cluster.Active:
-				l.Keys += max(0, all[label]-exportable(v.State.Keys[label][name].Keys))
+				l.Keys += max(0, all[label]-exportable(v.State.Keys[label][name].Keys, hindered[label]))
 			case seated:
 				l.Closed = append(l.Closed, label)
 				fallthrough
@@ -156,10 +157,12 @@ func (v *Situation) BackupLacks() map[string]Lack {
 	return lacks
 }
 
-func exportable(keys map[string]cluster.Held) (n int) {
-	for _, h := range keys {
-		if h.Obstacle == "" {
-			n++
+// exportable counts the keys without an obstacle. Only those of hindered can have one.
+func exportable(keys map[string]cluster.Held, hindered []string) int {
+	n := len(keys)
+	for _, fp := range hindered {
+		if keys[fp].Obstacle != "" {
+			n--
 		}
 	}
 	return n

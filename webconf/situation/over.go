@@ -65,6 +65,9 @@ func clientNotExpired(v *Situation, id Identity) bool {
 // hidden reports whether a test holds for a key on a node that takes part in the slot, but cannot be asked now.
 func (v *Situation) hidden(test func(k coverage.KeyCoverage, node string) bool) bool {
 	for _, k := range v.Coverage {
+		if !k.Has(coverage.Unknown, coverage.SlotDown) {
+			continue
+		}
 		for node, p := range k.Nodes {
 			if p != coverage.Unknown && p != coverage.SlotDown {
 				continue

@@ -162,7 +162,7 @@ func shown(t *testing.T, list []coverage.KeyCoverage) (lines []string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		lines = append(lines, fmt.Sprintln(string(text), k.WhyStays(), k.Complete(), k.Lacks(), k.Stuck(), k.Incomplete(), k.Has(coverage.Unknown)))
+		lines = append(lines, fmt.Sprintln(string(text), k.WhyStays(), k.Unhindered(), k.Complete(), k.Lacks(), k.Stuck(), k.Incomplete(), k.Has(coverage.Unknown)))
 	}
 	return lines
 }
