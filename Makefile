@@ -19,7 +19,7 @@ TEST_PKGS := git lintian shellcheck systemd acl curl iproute2 libnss3 libnss3-to
 # bbolt, whose pages it would check byte by byte.
 RACE := -race $(foreach p,golang.org/x/crypto crypto/internal/fips140 github.com/cloudflare/circl go.etcd.io/bbolt,-gcflags='$(p)/...=-race=false')
 
-.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client examples test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-console bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
+.PHONY: help build deb test-deb test-package deps-build demo test test-daemons test-console test-nodes test-packages test-race-nodes test-sequential test-search test-client examples test-s3 race soak search search-fixes java-keys crash upgrade-test record-answers test-install short fuzz load bench bench-cluster bench-console bench-planned bench-sizes bench-beside sim size screenshots all-screenshots docs assets staticcheck vet deps-demo deps-test clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -197,7 +197,10 @@ sim: ## 100 nodes in one process, in virtual time; SIM_SLOTS (20), SIM_KEYS (100
 	SIM_NODES=$(or $(SIM_NODES),100) SIM_SLOTS=$(or $(SIM_SLOTS),20) SIM_KEYS=$(or $(SIM_KEYS),100) $(GO) test -run 'TestPlannedSize' -count=1 -timeout 6h -v ./node/keysync
 
 size: ## what the replicated state of the planned size takes, and what is computed from it
-	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./cluster ./node
+	$(GO) test -run '^$$' -bench 'Planned|FullSlot' -benchtime 1x -timeout 1h ./cluster ./node/keysync
+
+bench-planned: deps-demo ## pages for a model of the planned size; in 1 minute, with 8 GB of memory
+	$(GO) test -run '^$$' -bench 'PlannedPages$$' -benchtime 1x -timeout 20m ./webconf
 
 screenshots: deps-test ## the pictures of README.md and the guides to docs/images, from the demo, which must be healthy
 	KEYFERRY_PICTURES=$(CURDIR)/docs/images $(GO) test -run '^TestPictures$$' -count=1 ./cmd/keyferry
