@@ -13,7 +13,8 @@ function enhance(doc) {
     source.after(element("button", { type: "button", className: "btn sm copier", textContent: "Copy" }));
   }
   for (const head of doc.querySelectorAll("thead th.pick")) {
-    if (boxesOf(head).length > 1) head.append(element("input", { type: "checkbox", className: "all", ariaLabel: "Select all rows on this page" }));
+    const boxes = boxesOf(head), defaultChecked = boxes.every((box) => box.checked);
+    if (boxes.length > 1) head.append(element("input", { type: "checkbox", className: "all", ariaLabel: "Select all rows on this page", defaultChecked }));
   }
 }
 
