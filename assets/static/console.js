@@ -2,117 +2,119 @@
 // do not load this script.
 "use strict";
 
-// The node writes times in this zone, also on pages without a script.
-document.cookie = `__Host-keyferry-zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}; Path=/; Secure; SameSite=Lax; Max-Age=31536000`;
+{ // keeps these names from the page's other script
+  // The node writes times in this zone, also on pages without a script.
+  document.cookie = `__Host-keyferry-zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}; Path=/; Secure; SameSite=Lax; Max-Age=31536000`;
 
-const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
+  const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
 
-// enhance adds the controls to a document. Their events are handled below, so that updates can replace them.
-function enhance(doc) {
-  for (const source of doc.querySelectorAll("main :is(.copy, pre.cmd, code.code, code.block, textarea[readonly])")) {
-    source.after(element("button", { type: "button", className: "btn sm copier", textContent: "Copy" }));
+  // enhance adds the controls to a document. Their events are handled below, so that updates can replace them.
+  function enhance(doc) {
+    for (const source of doc.querySelectorAll("main :is(.copy, pre.cmd, code.code, code.block, textarea[readonly])")) {
+      source.after(element("button", { type: "button", className: "btn sm copier", textContent: "Copy" }));
+    }
+    for (const head of doc.querySelectorAll("thead th.pick")) {
+      const boxes = boxesOf(head), defaultChecked = boxes.every((box) => box.checked);
+      if (boxes.length > 1) head.append(element("input", { type: "checkbox", className: "all", ariaLabel: "Select all rows on this page", defaultChecked }));
+    }
   }
-  for (const head of doc.querySelectorAll("thead th.pick")) {
-    const boxes = boxesOf(head), defaultChecked = boxes.every((box) => box.checked);
-    if (boxes.length > 1) head.append(element("input", { type: "checkbox", className: "all", ariaLabel: "Select all rows on this page", defaultChecked }));
+
+  function boxesOf(cell) {
+    return [...cell.closest("table").querySelectorAll("tbody tr > :first-child input[type=checkbox]:enabled")];
   }
-}
 
-function boxesOf(cell) {
-  return [...cell.closest("table").querySelectorAll("tbody tr > :first-child input[type=checkbox]:enabled")];
-}
+  document.addEventListener("click", async ({ target }) => {
+    if (!target.matches(".copier")) return;
+    const source = target.previousElementSibling;
+    target.ariaLive = "polite";
+    try {
+      await navigator.clipboard.writeText(source.value ?? source.textContent);
+      target.textContent = "Copied";
+    } catch {
+      if (source.select) source.select();
+      else getSelection().selectAllChildren(source);
+      target.textContent = "Selected: copy it with the keyboard";
+    }
+    setTimeout(() => { target.textContent = "Copy"; }, 3000);
+  });
 
-document.addEventListener("click", async ({ target }) => {
-  if (!target.matches(".copier")) return;
-  const source = target.previousElementSibling;
-  target.ariaLive = "polite";
-  try {
-    await navigator.clipboard.writeText(source.value ?? source.textContent);
-    target.textContent = "Copied";
-  } catch {
-    if (source.select) source.select();
-    else getSelection().selectAllChildren(source);
-    target.textContent = "Selected: copy it with the keyboard";
-  }
-  setTimeout(() => { target.textContent = "Copy"; }, 3000);
-});
+  document.addEventListener("change", ({ target }) => {
+    const all = target.closest("table")?.querySelector("input.all");
+    if (!all) return;
+    const boxes = boxesOf(all);
+    if (target === all) boxes.forEach((box) => { box.checked = all.checked; });
+    all.checked = boxes.every((box) => box.checked);
+    all.indeterminate = !all.checked && boxes.some((box) => box.checked);
+  });
 
-document.addEventListener("change", ({ target }) => {
-  const all = target.closest("table")?.querySelector("input.all");
-  if (!all) return;
-  const boxes = boxesOf(all);
-  if (target === all) boxes.forEach((box) => { box.checked = all.checked; });
-  all.checked = boxes.every((box) => box.checked);
-  all.indeterminate = !all.checked && boxes.some((box) => box.checked);
-});
+  enhance(document);
 
-enhance(document);
+  // Live updates: the page is fetched again, and its parts with data-live are changed to match.
 
-// Live updates: the page is fetched again, and its parts with data-live are changed to match.
+  const edited = new WeakSet(); // forms
+  document.addEventListener("input", ({ target }) => { if (target.form?.method === "post") edited.add(target.form); });
 
-const edited = new WeakSet(); // forms
-document.addEventListener("input", ({ target }) => { if (target.form?.method === "post") edited.add(target.form); });
+  const selected = (node) => getSelection().type === "Range" && getSelection().containsNode(node, true);
+  const sameKind = (a, b) => a.nodeName === b.nodeName && a.id === b.id;
 
-const selected = (node) => getSelection().type === "Range" && getSelection().containsNode(node, true);
-const sameKind = (a, b) => a.nodeName === b.nodeName && a.id === b.id;
-
-// patch changes a node to match another, and reports whether it is current then. It leaves alone what the person is using, so
-// that a ticked box or a focused button never comes to mean another row.
-function patch(node, fresh) {
-  if (node.nodeName === "DETAILS") fresh.open = node.open;
-  if (node.isEqualNode(fresh) || node.matches?.("[data-still], .copier")) return true;
-  if (node.nodeName === "TIME" && sameKind(node, fresh) && node.dateTime === fresh.dateTime) {
+  // patch changes a node to match another, and reports whether it is current then. It leaves alone what the person is using, so
+  // that a ticked box or a focused button never comes to mean another row.
+  function patch(node, fresh) {
+    if (node.nodeName === "DETAILS") fresh.open = node.open;
+    if (node.isEqualNode(fresh) || node.matches?.("[data-still], .copier")) return true;
+    if (node.nodeName === "TIME" && sameKind(node, fresh) && node.dateTime === fresh.dateTime) {
+      node.replaceWith(fresh);
+      return true;
+    }
+    const inUse = node.nodeType === Node.ELEMENT_NODE && (node.contains(document.activeElement) || [node, ...node.querySelectorAll("form")].some((e) => edited.has(e)));
+    if (edited.has(node) || (inUse && node.matches("tr, li, form[method=post]"))) return sameExceptTimes(node, fresh);
+    if (sameKind(node, fresh) && node.hasChildNodes() && node.childNodes.length === fresh.childNodes.length) {
+      for (const name of new Set([...node.getAttributeNames(), ...fresh.getAttributeNames()])) {
+        if (!fresh.hasAttribute(name)) node.removeAttribute(name);
+        else if (node.getAttribute(name) !== fresh.getAttribute(name)) node.setAttribute(name, fresh.getAttribute(name));
+      }
+      const children = [...fresh.childNodes];
+      return [...node.childNodes].map((child, i) => patch(child, children[i])).every(Boolean);
+    }
+    if (inUse || selected(node) || node.querySelector?.("[data-still]")) return false;
     node.replaceWith(fresh);
     return true;
   }
-  const inUse = node.nodeType === Node.ELEMENT_NODE && (node.contains(document.activeElement) || [node, ...node.querySelectorAll("form")].some((e) => edited.has(e)));
-  if (edited.has(node) || (inUse && node.matches("tr, li, form[method=post]"))) return sameExceptTimes(node, fresh);
-  if (sameKind(node, fresh) && node.hasChildNodes() && node.childNodes.length === fresh.childNodes.length) {
-    for (const name of new Set([...node.getAttributeNames(), ...fresh.getAttributeNames()])) {
-      if (!fresh.hasAttribute(name)) node.removeAttribute(name);
-      else if (node.getAttribute(name) !== fresh.getAttribute(name)) node.setAttribute(name, fresh.getAttribute(name));
-    }
-    const children = [...fresh.childNodes];
-    return [...node.childNodes].map((child, i) => patch(child, children[i])).every(Boolean);
+
+  function sameExceptTimes(a, b) {
+    const [x, y] = [a, b].map((node) => node.cloneNode(true));
+    for (const copy of [x, y]) copy.querySelectorAll?.("time").forEach((time) => time.replaceChildren());
+    return x.isEqualNode(y);
   }
-  if (inUse || selected(node) || node.querySelector?.("[data-still]")) return false;
-  node.replaceWith(fresh);
-  return true;
-}
 
-function sameExceptTimes(a, b) {
-  const [x, y] = [a, b].map((node) => node.cloneNode(true));
-  for (const copy of [x, y]) copy.querySelectorAll?.("time").forEach((time) => time.replaceChildren());
-  return x.isEqualNode(y);
-}
-
-async function follow() {
-  const status = document.getElementById("live-status");
-  const say = (text) => { if (status.textContent !== text) status.textContent = text; };
-  let pause = document.body.dataset.poll * 1000;
-  for (;;) {
-    await new Promise((wake) => setTimeout(wake, pause));
-    if (document.hidden) await new Promise((wake) => document.addEventListener("visibilitychange", wake, { once: true }));
-    const began = performance.now();
-    let next;
-    try {
-      const response = await fetch(location.href, { headers: { "Keyferry-Live": "1" }, redirect: "manual", signal: AbortSignal.timeout(20000) });
-      if (response.type === "opaqueredirect" || (response.status >= 400 && response.status < 500)) {
-        return say("This page is no longer up to date. Reload it.");
+  async function follow() {
+    const status = document.getElementById("live-status");
+    const say = (text) => { if (status.textContent !== text) status.textContent = text; };
+    let pause = document.body.dataset.poll * 1000;
+    for (;;) {
+      await new Promise((wake) => setTimeout(wake, pause));
+      if (document.hidden) await new Promise((wake) => document.addEventListener("visibilitychange", wake, { once: true }));
+      const began = performance.now();
+      let next;
+      try {
+        const response = await fetch(location.href, { headers: { "Keyferry-Live": "1" }, redirect: "manual", signal: AbortSignal.timeout(20000) });
+        if (response.type === "opaqueredirect" || (response.status >= 400 && response.status < 500)) {
+          return say("This page is no longer up to date. Reload it.");
+        }
+        if (!response.ok) throw new Error(response.statusText);
+        next = new DOMParser().parseFromString(await response.text(), "text/html");
+      } catch {
+        say("This page is no longer up to date: the node does not respond.");
+        continue;
       }
-      if (!response.ok) throw new Error(response.statusText);
-      next = new DOMParser().parseFromString(await response.text(), "text/html");
-    } catch {
-      say("This page is no longer up to date: the node does not respond.");
-      continue;
+      if (!next.body.dataset.poll) return location.reload(); // it may take a code now, which this script must not see
+      enhance(next);
+      const current = [...document.querySelectorAll("[data-live][id]")].map((part) => !next.getElementById(part.id) || patch(part, next.getElementById(part.id)));
+      say(current.every(Boolean) ? "" : "Part of this page has changed while you are using it. Reload the page to see it.");
+      // A slow node gets most of its time for other work.
+      pause = Math.max(next.body.dataset.poll * 1000, Math.min(10 * (performance.now() - began), 15000));
     }
-    if (!next.body.dataset.poll) return location.reload(); // it may take a code now, which this script must not see
-    enhance(next);
-    const current = [...document.querySelectorAll("[data-live][id]")].map((part) => !next.getElementById(part.id) || patch(part, next.getElementById(part.id)));
-    say(current.every(Boolean) ? "" : "Part of this page has changed while you are using it. Reload the page to see it.");
-    // A slow node gets most of its time for other work.
-    pause = Math.max(next.body.dataset.poll * 1000, Math.min(10 * (performance.now() - began), 15000));
   }
-}
 
-if (document.body.dataset.poll) follow();
+  if (document.body.dataset.poll) follow();
+}
