@@ -105,7 +105,7 @@ var house = map[string][]string{
 	"internal/support":         {"internal/config"},
 	"internal/unixsock":        {},
 	"internal/daemon":          {"cluster", "hsm", "internal/idlegc", "internal/config", "internal/membernote", "internal/support", "internal/unixsock", "internal/webcert", "node", "node/acts", "node/backups", "node/nodekey", "webconf"},
-	"internal/demo":            {"cluster", "internal/api", "internal/config", "node", "node/acts", "node/coverage", "node/issuing", "node/signing", "node/slots"},
+	"internal/demo":            {"cluster", "internal/api", "internal/config", "node", "node/acts", "node/backups", "node/coverage", "node/issuing", "node/signing", "node/slots"},
 	"internal/guides":          {"docs"},
 	"docs":                     {},
 	"internal/seed":            {},

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
@@ -131,9 +132,9 @@ func (c *Cluster) setUpBackups(ctx context.Context) error {
 			return err
 		}
 	}
-	return first.Await(ctx, "the backups on the backup server restore everything", func() (bool, error) {
+	return first.Await(ctx, "each node has a backup on the backup server, and they restore everything", func() (bool, error) {
 		status, err := api.GetBackupStatus.Call(ctx, first.api.api, api.None{})
-		return err == nil && status.Coverage.Elsewhere, nil
+		return err == nil && status.Coverage.Elsewhere && !slices.ContainsFunc(status.Nodes, func(n backups.NodeView) bool { return n.Good.IsZero() }), nil
 	})
 }
 
