@@ -69,6 +69,8 @@ func ways() map[string]way {
 		"trust that lets none travel":         {"node1", anna, &SetTrust{Trusting: "node4", Trusted: "node1", Trust: true}, []string{"trust.set"}},
 		"a program that has digests signed":   {"node1", anna, &AddSigningClient{Client: testClient("build")}, []string{signingAdd, certificateIssue, slotSetMode}},
 		"a certificate for another purpose":   {"node1", anna, certificateAct("act-9", certificateImport, "key-1", UseOther), []string{signingAdd, certificateIssue, slotSetMode}},
+		"a program that gets more keys":       {"node1", anna, changeOf("active", func(c *ChangeSigningClient) { c.Keys = nil }), []string{signingAdd, certificateIssue, slotSetMode}},
+		"a program that gets less":            {"node1", anna, changeOf("active", func(c *ChangeSigningClient) { c.PerMinute = 1 }), nil},
 		"a program that signs again":          {"node1", anna, &ResumeSigningClient{Name: "old", Slot: "payments"}, []string{signingAdd, certificateIssue, slotSetMode}},
 		"a key from escrow":                   {"node1", anna, recovery("act-9", "key-2"), []string{escrowRecover}}, // refused without that policy; TestEscrow adds the others
 		"a key taken into escrow":             {"node1", anna, act("escrow.take", escrows), []string{syncRelease, syncBuild}},
@@ -160,6 +162,7 @@ func TestNoWayAroundPolicies(t *testing.T) {
 		t.Fatal("a new token in a guarded slot does not wait")
 	}
 	suspend(base, "old", "payments", UseOther)
+	register(base, "active", "payments")
 	known, asked, open := map[string]bool{}, 0, 0
 	for name, w := range ways() {
 		known[actName(w.cmd)] = true

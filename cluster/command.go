@@ -100,6 +100,7 @@ var kinds = map[string]kind{
 	"app.run":             {func() Command { return new(ReportRun) }, 1, MayReport, true},
 	"app.turn":            {func() Command { return new(TakeTurn) }, 4, MayReport, true},
 	signingAdd:            {func() Command { return new(AddSigningClient) }, 3, MayManageKeys, false},
+	signingChange:         {func() Command { return new(ChangeSigningClient) }, 4, MayManageKeys, false},
 	"signing.revoke":      {func() Command { return new(RevokeSigningClient) }, 3, MayManageKeys, false},
 	"signing.resume":      {func() Command { return new(ResumeSigningClient) }, 4, MayManageKeys, false},
 	"signing.report":      {func() Command { return new(ReportSigned) }, 3, MayReport, true},

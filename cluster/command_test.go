@@ -199,6 +199,7 @@ func TestAuthorization(t *testing.T) {
 		"notices.record":      {&RecordNotices{Version: 1}, nodes},
 		"app.turn":            {&TakeTurn{App: "ejbca", Way: TurnSafe, Seconds: 150}, nodes},
 		signingAdd:            {&AddSigningClient{Client: testClient("build")}, operators},
+		signingChange:         {changeOf("build", func(*ChangeSigningClient) {}), operators},
 		"signing.resume":      {&ResumeSigningClient{Name: "build", Slot: "payments"}, operators},
 		"signing.revoke":      {&RevokeSigningClient{Name: "build", Slot: "payments"}, operators},
 		"signing.report":      {&ReportSigned{Client: "build", Since: epoch, Keys: []SignedKey{{"key-1", "ca-2026", 1}}}, nodes},

@@ -243,6 +243,8 @@ var refusals = map[string]refusal{
 	"signing-past":       {Invalid, "%s is in the past: choose a later end"},
 	"signing-long":       {Invalid, "a signing client is valid for at most %s years"},
 	"signing-full":       {Full, "there are %s signing clients, which is the maximum: revoke one first"},
+	"signing-suspended":  {Conflict, "the signing client %q is suspended: resume it first"},
+	"signing-extended":   {Invalid, "the signing client %q cannot be extended, because its certificate may end earlier: add a new client"},
 	"signing-active":     {Conflict, "the signing client %q is not suspended"},
 	"signing-expired":    {Expired, "the signing client %q expired on %s: revoke it, and add a new one"},
 	"no-signing-client":  {NotFound, "there is no signing client %q in this slot: it may have been revoked already"},

@@ -70,6 +70,11 @@ var peopleMoves = []generator{
 			}
 		}
 	}},
+	{"change signing client", onClients, func(w *world, add adder) {
+		for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
+			add(name+" for all keys in "+ca, func(t *turn) bool { return t.widenClient(name, ca) })
+		}
+	}},
 	{"revoke signing client", 0, func(w *world, add adder) {
 		for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
 			add(name, sends(&RevokeSigningClient{Name: name, Slot: w.s.SigningClients[name].Slot}))
@@ -144,6 +149,18 @@ func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool 
 		return false
 	}
 	if t.signs(c) {
+		t.worksWith(root)
+	}
+	return true
+}
+
+func (t *turn) widenClient(name, slot string) bool {
+	c := t.s.SigningClients[name]
+	if c.Slot == slot && len(c.Keys) == 0 && len(c.Uses) == len(KeyKinds()) ||
+		!t.command(&ChangeSigningClient{Name: name, Slot: slot, Uses: KeyKinds(), Until: c.Until, PerMinute: c.PerMinute, Replaces: c.Version}) {
+		return false
+	}
+	if t.signs(t.s.SigningClients[name]) {
 		t.worksWith(root)
 	}
 	return true

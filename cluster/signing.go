@@ -26,6 +26,8 @@ type SigningClient struct {
 	Signed map[string]Signed `json:"signed,omitempty"` // its signatures so far, by node
 
 	Suspended bool `json:"suspended,omitempty" since:"4"` // set by a restore, because it may have been revoked after the backup was created
+
+	Version uint64 `json:"version,omitempty" since:"4"` // changes with its slot, keys and limits; 0 if an earlier release added it
 }
 
 // Signed counts the signatures that a node has created for a signing client.
@@ -57,10 +59,10 @@ func (s *State) ClientWith(hash string) (SigningClient, bool) {
 
 const signingAdd = "signing.add"
 
-// AddSigningClient registers a program. Nobody changes one: another credential, key or time is another client, so that the
-// one before can go on until the program has changed over.
+// AddSigningClient registers a program. Another credential is another client, so that the one before can go on until the program has
+// changed over.
 type AddSigningClient struct {
-	Client SigningClient `json:"client"` // Created, By and Signed are set here
+	Client SigningClient `json:"client"` // Created, By, Signed and Version are set here
 }
 
 func (c *AddSigningClient) slot() string { return c.Client.Slot }
@@ -83,31 +85,35 @@ func (c *AddSigningClient) validate() error {
 	if (p.Token == "") == (p.Certificate == "") {
 		return errorf(Invalid, "a signing client has either an access token or a client certificate")
 	}
-	if len(p.Keys) > maxClientKeys {
-		return errorf(Invalid, "%d keys are named; at most %d are allowed: leave the keys out to allow all", len(p.Keys), maxClientKeys)
+	if p.Certificate != "" && (len(p.Issuer) == 0 || len(p.Issuer) > maxIssuer) {
+		return errorf(Invalid, "the issuer of the certificate has %d bytes; 1 to %d are allowed", len(p.Issuer), maxIssuer)
 	}
-	for _, k := range p.Keys {
+	return check(p.checkTerms(), checkHash("hash of the credential", p.Token+p.Certificate))
+}
+
+// checkTerms checks everything that people enter, except for the credential.
+func (c SigningClient) checkTerms() error {
+	if len(c.Keys) > maxClientKeys {
+		return errorf(Invalid, "%d keys are named; at most %d are allowed: leave the keys out to allow all", len(c.Keys), maxClientKeys)
+	}
+	for _, k := range c.Keys {
 		if err := checkBlob("key", k, maxKeyLabel); err != nil || k == "" {
 			return check(err, errorf(Invalid, "the name of a key is empty"))
 		}
 	}
-	if len(p.Uses) == 0 {
+	if len(c.Uses) == 0 {
 		return errorf(Invalid, "choose what the keys may be for: %s", strings.Join(KeyKinds(), ", "))
 	}
-	for i, use := range p.Uses {
+	for i, use := range c.Uses {
 		if err := checkOneOf("use", use, KeyKinds()...); err != nil {
 			return err
 		}
-		if slices.Contains(p.Uses[:i], use) {
+		if slices.Contains(c.Uses[:i], use) {
 			return errorf(Invalid, "the use %q is named twice", use)
 		}
 	}
-	hash := p.Token + p.Certificate
-	if p.Certificate != "" && (len(p.Issuer) == 0 || len(p.Issuer) > maxIssuer) {
-		return errorf(Invalid, "the issuer of the certificate has %d bytes; 1 to %d are allowed", len(p.Issuer), maxIssuer)
-	}
-	return check(About("name", checkName("name of the signing client", p.Name)), checkLabel(p.Slot), checkHash("hash of the credential", hash), checkTime("the end", p.Until),
-		About("per_minute", checkRange("the number of requests per minute", p.PerMinute, 1, maxPerMinute)))
+	return check(About("name", checkName("name of the signing client", c.Name)), checkLabel(c.Slot), checkTime("the end", c.Until),
+		About("per_minute", checkRange("the number of requests per minute", c.PerMinute, 1, maxPerMinute)))
 }
 
 func (c *AddSigningClient) apply(s *State, m Meta) error {
@@ -129,7 +135,10 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 	case len(s.SigningClients) >= maxClients:
 		return refuse("signing-full", len(s.SigningClients))
 	}
-	p.Created, p.By, p.Signed, p.Suspended = m.Time, m.Actor.String(), nil, false
+	p.Created, p.By, p.Signed, p.Suspended, p.Version = m.Time, m.Actor.String(), nil, false, 0
+	if s.Protocol() >= 4 {
+		p.Version = s.Index
+	}
 	s.SigningClients = with(s.SigningClients, p.Name, p)
 	return nil
 }

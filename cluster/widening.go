@@ -103,6 +103,8 @@ func (s *State) widening(cmd Command, m Meta) []access.Change {
 			return nil
 		}
 		return s.joining(slot, seat)
+	case *ChangeSigningClient:
+		return c.widening(s)
 	case *SetEscrowSlot:
 		return s.unwrapping(s.Slots[c.Slot])
 	case *PutSeat: // it tells what an act has done, and the token waits if that was not approved

@@ -199,7 +199,7 @@ func (w workstation) testOnlyOnNode(t *testing.T) {
 	for _, command := range []string{
 		"init", "unseal", "first-code", "reload", "support-bundle", "forecast --check", "cluster invite node4", "cluster leave", "people add zoe",
 		"people change-password admin", "tokens create more --account admin", "custodians setup admin", "custodians change admin",
-		"slots contribute --as admin", "backup code --replace", "signing add build --slot payments",
+		"slots contribute --as admin", "backup code --replace", "signing add build --slot payments", "signing change build --days 1",
 	} {
 		if _, err := w.run(t, 0, "ci.token", strings.Fields(command)...); err == nil || !strings.Contains(err.Error(), "on the node, without --url") {
 			t.Errorf("%s: %v", command, err)

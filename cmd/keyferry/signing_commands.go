@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ import (
 func (a *app) signingCommand() *cobra.Command {
 	c := a.dataFlag(&cobra.Command{
 		Use:   "signing",
-		Short: "List programs that request signatures over HTTPS; add and revoke them",
+		Short: "List programs that request signatures over HTTPS; add, change and revoke them",
 		Long: `Signing clients are programs that request signatures from any node over HTTPS, with keys of one
 slot. They need no PKCS#11 module and no authentication code.`,
 		Args: cobra.NoArgs,
@@ -39,7 +40,7 @@ slot. They need no PKCS#11 module and no authentication code.`,
 			}
 		}),
 	})
-	c.AddCommand(a.signingAdd(), a.signingResume(), a.signingRevoke())
+	c.AddCommand(a.signingAdd(), a.signingChange(), a.signingResume(), a.signingRevoke())
 	return c
 }
 
@@ -50,9 +51,7 @@ func (a *app) signingAdd() *cobra.Command {
 		Use:   "add NAME --slot LABEL [--key KEY] [--use other|ocsp|ca] [--certificate FILE]",
 		Short: "Let a program request signatures; prints its access token once",
 		Long: `Let a program request signatures with keys of a slot. Without --certificate it gets an access token.
-The token is printed once and not stored.
-
-To change a client, add another one, and revoke the old one when the program has changed over.`,
+The token is printed once and not stored.`,
 		Example: `  keyferry signing add build-server --slot code --key "release 2026" --days 90
   keyferry signing add ocsp --slot ocsp --use ocsp --certificate ocsp-client.pem --per-minute 6000`,
 		Args: cobra.ExactArgs(1),
@@ -71,6 +70,9 @@ To change a client, add another one, and revoke the old one when the program has
 				if made.Token != "" {
 					row("Access token", made.Token)
 				}
+				for _, w := range made.Warnings {
+					row("Warning", w)
+				}
 			})
 			if err == nil && made.Waits != "" { // not done yet, so no success
 				return errors.New(made.Waits)
@@ -86,6 +88,49 @@ To change a client, add another one, and revoke the old one when the program has
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute, "`requests` per minute that each node accepts")
 	c.MarkFlagRequired("slot")
+	return c
+}
+
+func (a *app) signingChange() *cobra.Command {
+	var q api.ChangeSigningClientRequest
+	var keys []string
+	var all bool
+	c := a.dataFlag(&cobra.Command{
+		Use:   "change NAME [--slot LABEL] [--key KEY | --all-keys] [--use other|ocsp|ca] [--days DAYS]",
+		Short: "Change the slot, keys or limits of a signing client; its token stays",
+		Long: `Change what a signing client may sign. Its token or certificate stays, and so does everything that
+you leave out. A change that allows more needs the same approvals as adding a client.`,
+		Example: `  keyferry signing change build-server --key "release 2026" --key "release 2027"
+  keyferry signing change build-server --days 90`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			q.Name = args[0]
+			if all || len(keys) > 0 {
+				q.Keys = new(append([]string{}, keys...)) // not nil, which would keep them
+			}
+			now, err := api.ChangeSigningClient.Call(c.Context(), a.client(), q)
+			return a.show(now, err, func(row func(...any)) {
+				row("Client", now.Name)
+				row("Slot", now.Slot)
+				row("Keys", cmp.Or(strings.Join(now.Keys, ","), "all"))
+				row("Uses", strings.Join(now.Uses, ","))
+				row("Valid until", now.Until.Local().Format(time.DateTime))
+				row("Per minute", now.PerMinute)
+				for _, w := range now.Warnings {
+					row("Warning", w)
+				}
+			})
+		},
+	})
+	f := c.Flags()
+	f.StringVar(&q.Slot, "slot", "", "`label` of the slot")
+	f.StringArrayVar(&keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for all that the client may use")
+	f.BoolVar(&all, "all-keys", false, "allow all keys of the slot")
+	f.StringSliceVar(&q.Uses, "use", nil, "`purposes` of keys that it may use: ca, ocsp or other")
+	f.IntVar(&q.Days, "days", 0, "how many `days` it is valid from now")
+	f.IntVar(&q.PerMinute, "per-minute", 0, "`requests` per minute that each node accepts")
+	c.MarkFlagsMutuallyExclusive("key", "all-keys")
+	c.MarkFlagsOneRequired("slot", "key", "all-keys", "use", "days", "per-minute")
 	return c
 }
 

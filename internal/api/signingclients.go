@@ -23,6 +23,27 @@ var AddSigningClient = declare[AddSigningClientResponse](Spec{
 type AddSigningClientResponse struct {
 	signing.Added
 	Pending
+	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names.
+}
+
+// ChangeSigningClient changes the slot, keys or limits of a signing client, and keeps its token or certificate.
+// It needs a role for the current slot and for the new one. A change that allows more needs the same approvals
+// as adding a client. An API token cannot do this.
+var ChangeSigningClient = declare[ChangeSigningClientResponse](Spec{
+	Name: "ChangeSigningClient", Summary: "Change a signing client",
+	Method: put, Path: "/signing-clients/:name", May: cluster.MayManageKeys,
+}, ChangeSigningClientRequest{SigningClientRef: exampleSigningClient, ClientChange: signing.ClientChange{Keys: &[]string{"release-2027"}, Days: 90}})
+
+// ChangeSigningClientRequest is the request of ChangeSigningClient.
+type ChangeSigningClientRequest struct {
+	SigningClientRef
+	signing.ClientChange
+}
+
+// ChangeSigningClientResponse is the response of ChangeSigningClient.
+type ChangeSigningClientResponse struct {
+	cluster.SigningClient
+	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names.
 }
 
 // ResumeSigningClient lets a client that a restore has suspended sign again, with the same token or certificate.

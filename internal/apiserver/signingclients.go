@@ -11,6 +11,7 @@ func signingClientRoutes() []route {
 	return []route{
 		handle(api.ListSigningClients, listSigningClients),
 		handle(api.AddSigningClient, addSigningClient),
+		handle(api.ChangeSigningClient, changeSigningClient),
 		handle(api.ResumeSigningClient, resumeSigningClient),
 		handle(api.RevokeSigningClient, revokeSigningClient),
 	}
@@ -25,6 +26,18 @@ func addSigningClient(c *call, q signing.NewClient) (r api.AddSigningClientRespo
 		r.Pending, err = pending(err)
 		r.Waits = words.Sentence(r.Waits)
 	}
+	if err == nil {
+		r.Warnings = c.m.Signing.Warnings(r.SigningClient)
+	}
+	return r, err
+}
+
+func changeSigningClient(c *call, q api.ChangeSigningClientRequest) (r api.ChangeSigningClientResponse, err error) {
+	if err = c.m.Signing.Change(c.ctx, c.actor, q.Name, q.ClientChange); err != nil {
+		return r, err
+	}
+	r.SigningClient, err = c.m.Signing.Client(q.Name)
+	r.Warnings = c.m.Signing.Warnings(r.SigningClient)
 	return r, err
 }
 

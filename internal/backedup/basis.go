@@ -84,6 +84,9 @@ func Guards(s *cluster.State) string {
 	}
 	for name, c := range inOrder(s.SigningClients) {
 		d.line("client %q %q %q", name, c.Token, c.Certificate) // a restore suspends it in any case
+		if c.Version > 0 {
+			d.line("version %d", c.Version)
+		}
 	}
 	d.line("escrow %q", slices.Sorted(maps.Keys(s.Escrow.Masters)))
 	for fp, e := range inOrder(s.Escrow.Keys) {

@@ -103,6 +103,10 @@ func (l *limits) take(c cluster.SigningClient, now time.Time) time.Duration {
 		has = &limit{rate.NewLimiter(rate.Limit(float64(c.PerMinute)/60), c.PerMinute), c.Created}
 		l.has[c.Name] = has
 	}
+	if has.Burst() != c.PerMinute { // the client was changed
+		has.SetLimitAt(now, rate.Limit(float64(c.PerMinute)/60))
+		has.SetBurstAt(now, c.PerMinute)
+	}
 	r := has.ReserveN(now, 1)
 	wait := r.DelayFrom(now)
 	if wait > 0 {
@@ -135,18 +139,14 @@ type Added struct {
 
 // Add registers a program. Where others have to approve that, the error says so, and what is returned can be used from then on.
 func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Added, error) {
-	days := cmp.Or(n.Days, defaultDays)
-	if days < 0 || days > mostDays {
-		return Added{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a signing client is valid for 1 to %d days", mostDays)})
+	until, err := s.end(cmp.Or(n.Days, defaultDays))
+	if err == nil {
+		err = s.checkKeys(n.Slot, n.Keys)
 	}
-	state := s.h.State()
-	for _, name := range n.Keys {
-		if _, there := state.Slots[n.Slot]; there && len(s.names.find(state, n.Slot, name)) == 0 {
-			return Added{}, cluster.About("keys", acts.Refuse("slot %q has no private key %q: use the label, ID or fingerprint of an existing key", n.Slot, acts.Clipped(name)))
-		}
+	if err != nil {
+		return Added{}, err
 	}
-	now := s.h.Now().UTC().Truncate(time.Second)
-	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: now.AddDate(0, 0, days), PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute)}
+	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute)}
 	if len(c.Uses) == 0 {
 		c.Uses = []string{cluster.UseOther}
 	}
@@ -156,7 +156,7 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 		if err != nil {
 			return Added{}, cluster.About("certificate", err)
 		}
-		if !now.Before(cert.NotAfter) {
+		if !s.h.Now().Before(cert.NotAfter) {
 			return Added{}, cluster.About("certificate", acts.Refuse("the certificate expired on %s", minute(cert.NotAfter)))
 		}
 		c.Certificate, c.Issuer = cluster.CertificateHash(cert.Raw), cert.RawIssuer
@@ -167,11 +167,68 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 		token = "kfs_" + rand.Text() // 130 random bits, so a plain hash keeps them secret
 		c.Token = tokenHash(token)
 	}
-	_, err := s.h.Cluster.Apply(ctx, &cluster.AddSigningClient{Client: c}, actor)
+	_, err = s.h.Cluster.Apply(ctx, &cluster.AddSigningClient{Client: c}, actor)
 	return Added{shown(c), token}, aboutClient(err)
 }
 
-// aboutClient says which field of a NewClient the cluster refused.
+// end returns when a client ends that is valid for some days from now.
+func (s *Signing) end(days int) (time.Time, error) {
+	if days < 1 || days > mostDays {
+		return time.Time{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a signing client is valid for 1 to %d days", mostDays)})
+	}
+	return s.h.Now().UTC().Truncate(time.Second).AddDate(0, 0, days), nil
+}
+
+// checkKeys refuses names that no private key of a slot has.
+func (s *Signing) checkKeys(slot string, keys []string) error {
+	state := s.h.State()
+	for _, name := range keys {
+		if _, there := state.Slots[slot]; there && len(s.names.find(state, slot, name)) == 0 {
+			return cluster.About("keys", acts.Refuse("slot %q has no private key %q: use the label, ID or fingerprint of an existing key", slot, acts.Clipped(name)))
+		}
+	}
+	return nil
+}
+
+// A ClientChange is what changes about a signing client. What it leaves out stays as it is.
+type ClientChange struct {
+	Slot      string    `json:"slot,omitzero"`       // the label of the slot with its keys
+	Keys      *[]string `json:"keys,omitzero"`       // labels, IDs or fingerprints of the keys that it may use; an empty list allows all
+	Uses      []string  `json:"uses,omitzero"`       // what those keys may be for: "ca", "ocsp" or "other"
+	Days      int       `json:"days,omitzero"`       // how long it is valid from now: up to 1825 days; a client with a certificate cannot be extended
+	PerMinute int       `json:"per_minute,omitzero"` // requests per minute that each node accepts: up to 1000000
+	Version   *uint64   `json:"version,omitzero"`    // make the change only if the client still has this version
+}
+
+// Change changes what a program may sign. Its token or certificate stays.
+func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, change ClientChange) error {
+	old, err := s.Client(name)
+	if err != nil {
+		return err
+	}
+	c := &cluster.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until,
+		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version)}
+	if change.Keys != nil {
+		c.Keys = *change.Keys
+	}
+	if change.Uses != nil {
+		c.Uses = change.Uses
+	}
+	if change.Days != 0 {
+		if c.Until, err = s.end(change.Days); err != nil {
+			return err
+		}
+	}
+	// A key that was destroyed since must not prevent other changes.
+	added := slices.DeleteFunc(slices.Clone(c.Keys), func(key string) bool { return c.Slot == old.Slot && slices.Contains(old.Keys, key) })
+	if err := s.checkKeys(c.Slot, added); err != nil {
+		return err
+	}
+	_, err = s.h.Cluster.Apply(ctx, c, actor)
+	return aboutClient(err)
+}
+
+// aboutClient says which field of a client the cluster refused.
 func aboutClient(err error) error {
 	if e, ok := errors.AsType[*cluster.Error](err); ok {
 		switch e.Reason {
@@ -179,6 +236,8 @@ func aboutClient(err error) error {
 			return cluster.About("name", err)
 		case "signing-credential":
 			return cluster.About("certificate", err)
+		case "signing-extended":
+			return cluster.About("days", err)
 		}
 	}
 	return err
@@ -195,28 +254,29 @@ func shown(c cluster.SigningClient) cluster.SigningClient {
 
 // Revoke ends what a program may sign, on all nodes.
 func (s *Signing) Revoke(ctx context.Context, actor cluster.Actor, name string) error {
-	slot, err := s.slotOf(name)
+	c, err := s.Client(name)
 	if err == nil {
-		_, err = s.h.Cluster.Apply(ctx, &cluster.RevokeSigningClient{Name: name, Slot: slot}, actor)
+		_, err = s.h.Cluster.Apply(ctx, &cluster.RevokeSigningClient{Name: name, Slot: c.Slot}, actor)
 	}
 	return err
 }
 
 // Resume lets a program sign again that a restore has suspended.
 func (s *Signing) Resume(ctx context.Context, actor cluster.Actor, name string) error {
-	slot, err := s.slotOf(name)
+	c, err := s.Client(name)
 	if err == nil {
-		_, err = s.h.Cluster.Apply(ctx, &cluster.ResumeSigningClient{Name: name, Slot: slot}, actor)
+		_, err = s.h.Cluster.Apply(ctx, &cluster.ResumeSigningClient{Name: name, Slot: c.Slot}, actor)
 	}
 	return err
 }
 
-func (s *Signing) slotOf(client string) (string, error) {
-	c, ok := s.h.State().SigningClients[client]
+// Client returns the program with a name.
+func (s *Signing) Client(name string) (cluster.SigningClient, error) {
+	c, ok := s.h.State().SigningClients[name]
 	if !ok {
-		return "", &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no signing client %q: it may have been revoked already", acts.Clipped(client))}
+		return c, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no signing client %q: it may have been revoked already", acts.Clipped(name))}
 	}
-	return c.Slot, nil
+	return shown(c), nil
 }
 
 // Clients lists the programs, by name.

@@ -1,6 +1,8 @@
 package signing
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -24,7 +26,10 @@ type named struct {
 
 const mostSlots = 1000 // that are remembered: more than there can be
 
-func (n *names) find(s *cluster.State, slot, name string) []cluster.Held {
+func (n *names) find(s *cluster.State, slot, name string) []cluster.Held { return n.of(s, slot)[name] }
+
+// of returns the keys of a slot by each of their names. The map is shared.
+func (n *names) of(s *cluster.State, slot string) map[string][]cluster.Held {
 	from := s.Keys[slot]
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -37,7 +42,7 @@ func (n *names) find(s *cluster.State, slot, name string) []cluster.Held {
 		}
 		n.slots[slot] = have
 	}
-	return have.keys[name]
+	return have.keys
 }
 
 func (n named) fill() {
@@ -91,10 +96,55 @@ func (s *Signing) chosen(c cluster.SigningClient, slot, name string) (cluster.He
 	}
 	kind := state.KeyKind(c.Slot, keys[0].Fingerprint)
 	if !slices.Contains(c.Uses, kind) {
-		return cluster.Held{}, fail(403, "use_denied", "the signing client %s may not use the key %q: its purpose is %q, and the client may use keys for %s", c.Name, acts.Clipped(name), kind, strings.Join(c.Uses, ", "))
+		return cluster.Held{}, fail(403, "use_denied", "the signing client %s may not use the key %q: its purpose is %q, and the client may use keys for %s", c.Name, cmp.Or(keys[0].Label, acts.Clipped(name)), kind, strings.Join(c.Uses, ", "))
 	}
 	if err := state.Slots[c.Slot].Refuses(s.h.Self(), cluster.UsesOfKey(kind)...); err != nil {
 		return cluster.Held{}, fail(403, "use_denied", "%s", err)
 	}
 	return keys[0], nil
+}
+
+// A Key is a private key of a slot.
+type Key struct {
+	cluster.Held
+	Purpose string // one of cluster.KeyKinds, or cluster.UseEscrow
+}
+
+// HasName reports whether a client can name the key in this way.
+func (k Key) HasName(name string) bool { return slices.Contains(namesOf(k.Held), name) }
+
+// Keys returns the private keys of a slot on all nodes, ordered by label.
+func (s *Signing) Keys(slot string) (list []Key) {
+	state := s.h.State()
+	for name, keys := range s.names.of(state, slot) {
+		for _, h := range keys {
+			if h.Fingerprint == name {
+				list = append(list, Key{h, state.KeyKind(slot, name)})
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b Key) int {
+		return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
+	})
+	return list
+}
+
+// Warnings returns a sentence for each key that a client names and cannot use. For a client of all keys, it has one if the slot has
+// keys and the client can use none.
+func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
+	for _, name := range c.Keys {
+		if _, err := s.chosen(c, "", name); err != nil {
+			list = append(list, err.Error())
+		}
+	}
+	all := s.names.of(s.h.State(), c.Slot)
+	if len(c.Keys) > 0 || len(all) == 0 {
+		return list
+	}
+	for name := range all {
+		if _, err := s.chosen(c, "", name); err == nil {
+			return nil
+		}
+	}
+	return []string{fmt.Sprintf("the signing client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
 }

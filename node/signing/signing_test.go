@@ -306,6 +306,43 @@ func TestApproved(t *testing.T) {
 	}
 }
 
+// TestChange: a client signs with the same token under its new terms, and is warned of keys that it cannot use.
+func TestChange(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "p384")
+	c := s.client(t, NewClient{Name: "build", Keys: []string{"p256"}})
+	change := func(to ClientChange) []string {
+		t.Helper()
+		if err := s.Change(t.Context(), nodetest.Console, "build", to); err != nil {
+			t.Fatal(err)
+		}
+		now, _ := s.Client("build")
+		return s.Warnings(now)
+	}
+	sign := func(key string) error {
+		_, err := s.Sign(t.Context(), c, digestOf("x", key, ECDSA, "sha256"))
+		return err
+	}
+	wants(t, "before the change", sign("p384"), 403, "key_denied", "")
+	if warnings := change(ClientChange{Keys: &[]string{"p384"}}); len(warnings) > 0 || sign("p384") != nil {
+		t.Errorf("the new key cannot be used: %q", warnings)
+	}
+	wants(t, "the former key", sign("p256"), 403, "key_denied", "")
+	if warnings := change(ClientChange{Uses: []string{cluster.UseCA}}); len(warnings) != 1 || !strings.Contains(warnings[0], `key "p384": its purpose is "other"`) {
+		t.Errorf("a key of another purpose: %q", warnings)
+	}
+	if warnings := change(ClientChange{Keys: &[]string{}}); len(warnings) != 1 || !strings.Contains(warnings[0], "can use no key") {
+		t.Errorf("all keys, of another purpose: %q", warnings)
+	}
+	if warnings := change(ClientChange{Uses: []string{cluster.UseOther}, PerMinute: 1}); len(warnings) > 0 || sign("p256") != nil {
+		t.Errorf("all keys cannot be used: %q", warnings)
+	}
+	wants(t, "above the new limit", sign("p256"), 429, "throttled", "")
+	if err := s.Change(t.Context(), nodetest.Console, "build", ClientChange{Keys: &[]string{"none"}}); cluster.FieldOf(err) != "keys" {
+		t.Errorf("a key that the slot does not have: %v", err)
+	}
+}
+
 // TestManyAtOnce has a hundred programs sign at the same time. Then there is one entry for each in the
 // audit log, and not one for each signature.
 func TestManyAtOnce(t *testing.T) {

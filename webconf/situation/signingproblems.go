@@ -21,7 +21,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 		left := c.Until.Sub(v.Now)
 		if !c.Suspended && left > 0 && left < clientWarning && v.Now.Sub(c.Total().Last) < clientInUse {
 			list = append(list, Problem{clientExpires.of("", name), Warn, fmt.Sprintf("The signing client %s expires %s.", name, words.Relative(c.Until, v.Now)),
-				"Afterwards, the program gets no signatures. Add another client for it, and revoke this one when the program has changed over.", "/signing-clients", "Show signing clients"})
+				"Afterwards, the program gets no signatures. Extend the client, or add another one for the program.", "/signing-clients", "Show signing clients"})
 		}
 	}
 	return list

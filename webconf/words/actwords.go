@@ -81,6 +81,7 @@ var actWords = map[string]string{
 	"app.restart":       "Application restart requested",
 	"app.deliver":       "Code delivered to an application",
 	"signing.add":       "Signing client added",
+	"signing.change":    "Signing client changed",
 	"signing.resume":    "Signing client resumed",
 	"signing.revoke":    "Signing client revoked",
 	"signing.report":    "Signatures for a program",

@@ -19,6 +19,7 @@ func PolicyWord(act string) string {
 var policyWords = map[string]string{
 	"certificate.import": "Import certificate for another purpose",
 	"api-token.create":   "Create API token",
+	"signing.change":     "Change signing client",
 	"signing.resume":     "Resume signing client",
 	"slot.create":        "Create slot",
 	"seat.admit":         "Admit node to a guarded slot",

@@ -1,0 +1,98 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/access"
+)
+
+const signingChange = "signing.change"
+
+// ChangeSigningClient replaces what a program may sign, and keeps its credential. It takes a role for the slot that the client has and
+// for the one that it gets. Whatever lets the program do more needs the approvals of a new client.
+type ChangeSigningClient struct {
+	Name      string    `json:"name"`
+	Slot      string    `json:"slot"`
+	Keys      []string  `json:"keys,omitempty"`
+	Uses      []string  `json:"uses"`
+	Until     time.Time `json:"until"`
+	PerMinute int       `json:"per_minute"`
+	Replaces  uint64    `json:"replaces"` // the version that its author saw
+}
+
+func (c *ChangeSigningClient) slot() string { return c.Slot }
+func (c *ChangeSigningClient) Kind() string { return signingChange }
+
+func (c *ChangeSigningClient) describe() (string, string) {
+	keys := "all keys"
+	if len(c.Keys) > 0 {
+		keys = fmt.Sprintf("%s (%s)", plural(len(c.Keys), "key"), clipTo(strings.Join(c.Keys, ", "), maxLabel*4))
+	}
+	return "signing-client/" + c.Name, fmt.Sprintf("signs with %s of slot %s for %s until %s, %d requests per minute, with the same credential",
+		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute)
+}
+
+// of returns a client as it is after the change.
+func (c *ChangeSigningClient) of(p SigningClient) SigningClient {
+	p.Name, p.Slot, p.Keys, p.Uses, p.Until, p.PerMinute = c.Name, c.Slot, c.Keys, c.Uses, c.Until, c.PerMinute
+	return p
+}
+
+func (c *ChangeSigningClient) validate() error { return c.of(SigningClient{}).checkTerms() }
+
+func (c *ChangeSigningClient) versions(s *State) (*uint64, uint64) {
+	return &c.Replaces, s.SigningClients[c.Name].Version
+}
+
+// allowed refuses before policies are asked, so that nobody approves in vain.
+func (c *ChangeSigningClient) allowed(s *State, m Meta) error {
+	p, ok := s.SigningClients[c.Name]
+	if !ok {
+		return refuse("no-signing-client", c.Name)
+	}
+	if err := check(Authorize(s, m.Actor, m.Node, MayManageKeys, p.Slot), s.unchanged(c)); err != nil {
+		return err
+	}
+	switch {
+	case p.Suspended: // those who approve resuming it would not see the change
+		return refuse("signing-suspended", c.Name)
+	case c.Until.Equal(p.Until):
+	case !m.Time.Before(c.Until):
+		return refuse("signing-past", c.Until.UTC().Format(time.RFC3339))
+	case c.Until.After(m.Time.AddDate(maxClientYears, 0, 0)):
+		return refuse("signing-long", maxClientYears)
+	case c.Until.After(p.Until) && p.Certificate != "": // the State does not know when the certificate ends
+		return refuse("signing-extended", c.Name)
+	}
+	return s.mayLetSign(c.of(p), m.Actor)
+}
+
+func (c *ChangeSigningClient) apply(s *State, _ Meta) error {
+	p := c.of(s.SigningClients[c.Name])
+	p.Version = s.Index
+	s.SigningClients = with(s.SigningClients, p.Name, p)
+	return nil
+}
+
+// widening returns the client as a new one, unless the change only takes away. Grants do not say which keys a client may use, so
+// comparing them would not show it.
+func (c *ChangeSigningClient) widening(s *State) []access.Change {
+	p, ok := s.SigningClients[c.Name]
+	if !ok || p.covers(c.of(p)) {
+		return nil
+	}
+	slot := Slot{Label: c.Slot}
+	return access.Widened(nil, inSlot(c.Slot, grounds{clients: map[string]SigningClient{p.Name: c.of(p)}}.signers(slot, nil)))
+}
+
+// covers reports whether a client may do everything that another one may. Keys are compared by name, as labels can pass to other keys.
+func (c SigningClient) covers(other SigningClient) bool {
+	within := func(some, all []string) bool {
+		return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
+	}
+	keys := len(c.Keys) == 0 || len(other.Keys) > 0 && within(other.Keys, c.Keys)
+	return other.Slot == c.Slot && keys && within(other.Uses, c.Uses) && !other.Until.After(c.Until) && other.PerMinute <= c.PerMinute
+}
