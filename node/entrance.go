@@ -177,7 +177,7 @@ func (e *Entrance) Look(ctx context.Context, address string) (string, error) {
 	}
 	f, err := cluster.FetchFingerprint(ctx, address)
 	if _, dialed := errors.AsType[*cluster.DialError](err); dialed {
-		return "", acts.Refuse("no Keyferry node answers at %s (%w): check that it runs, and that this is its address for other nodes, as its \"Cluster\" page shows it, and not that of its console", address, errors.Unwrap(err))
+		return "", acts.Refuse("%w. Check that this is the address from the invitation, and not that of the console", err)
 	}
 	return f, err
 }

@@ -276,11 +276,33 @@ func (p *Peers) Post(ctx context.Context, node, path string, question, answer an
 	req.Header.Set(indexHeader, strconv.FormatUint(p.m.State().Index, 10))
 	resp, err := p.m.link.Client().Do(req)
 	if err != nil {
-		return fmt.Errorf("node %s: %w", node, err)
+		return unanswered(node, err)
 	}
 	defer resp.Body.Close()
 	return readAnswer(resp, node, maxAnswer, answer)
 }
+
+// unanswered returns why a request to a node failed, without the method and URL that net/http adds.
+func unanswered(node string, err error) error {
+	if dial, ok := errors.AsType[*cluster.DialError](err); ok {
+		return dial
+	}
+	if u, ok := errors.AsType[*url.Error](err); ok {
+		if err = u.Err; u.Timeout() {
+			return lateError{node, err}
+		}
+	}
+	return fmt.Errorf("the connection to node %s failed: %w", node, err)
+}
+
+// A lateError is a timeout of a request to a node.
+type lateError struct {
+	node string
+	err  error
+}
+
+func (e lateError) Error() string { return "node " + e.node + " does not answer in time" }
+func (e lateError) Unwrap() error { return e.err }
 
 // readAnswer reads what a node answers to a question. One that is just starting, or does not admit this node, says so in
 // its status.
@@ -297,7 +319,7 @@ func (p *Peers) Client() *http.Client { return p.m.link.Client() }
 func (p *Peers) do(req *http.Request, node string, read func(io.Reader) error) error {
 	resp, err := p.m.link.Client().Do(req)
 	if err != nil {
-		return fmt.Errorf("node %s: %w", node, err)
+		return unanswered(node, err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
@@ -17,54 +19,88 @@ import (
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
-type applicationsView struct {
-	Node string
-	Apps []applicationRow
-}
-
 // An applicationRow is one application with its last restarts.
 type applicationRow struct {
 	cluster.App
-	Here bool // it runs on this node
 	Runs []situation.AppState
 }
 
-// CanRestart tells whether this node can restart it.
-func (a applicationRow) CanRestart() bool { return a.Here && a.Restart.Kind != cluster.RestartNone }
+// Restartable reports whether Keyferry restarts the application.
+func (a applicationRow) Restartable() bool { return a.Restart.Kind != cluster.RestartNone }
 
-// Pattern matches the name and nothing else, for browsers. Names are letters, digits and hyphens.
-func (a applicationRow) Pattern() string { return a.Name }
+// An appStateGroup is the nodes on which an application has the same state.
+type appStateGroup struct {
+	Mark  words.Mark
+	Nodes []string
+}
+
+// States groups the nodes, so that the row stays short in a large cluster.
+func (a applicationRow) States() (list []appStateGroup) {
+	for _, r := range a.Runs {
+		mark := runMark(r)
+		i := slices.IndexFunc(list, func(g appStateGroup) bool { return g.Mark == mark })
+		if i < 0 {
+			i, list = len(list), append(list, appStateGroup{Mark: mark})
+		}
+		list[i].Nodes = append(list[i].Nodes, r.Node)
+	}
+	return list
+}
 
 func newApplicationRow(v *situation.Situation, a cluster.App) applicationRow {
-	return applicationRow{App: a, Here: a.On(v.Node), Runs: v.AppStates(a)}
+	return applicationRow{App: a, Runs: v.AppStates(a)}
 }
+
+var applicationColumns = []listing.Column[string]{{Title: "Application", Key: "name", Compare: strings.Compare}, {Title: "State"}, {Title: "Slots"},
+	{Title: "Restart method", Class: "extra"}, {Title: "Codes", Class: "extra"}}
 
 func applicationsPage(c *call) error {
-	return c.show(page{Name: "applications", Title: "Applications", Nav: "/applications", Data: newApplicationsView(c.look())})
-}
-
-func newApplicationsView(s *situation.Situation) applicationsView {
-	v := applicationsView{Node: s.Node}
-	for _, name := range slices.Sorted(maps.Keys(s.State.Apps)) {
-		v.Apps = append(v.Apps, newApplicationRow(s, s.State.Apps[name]))
+	r, err := c.listing("/applications")
+	if err != nil {
+		return err
 	}
-	return v
+	return c.show(applicationsPageOf(c.look(), r))
 }
 
+func applicationsPageOf(s *situation.Situation, r listing.Request) page {
+	names := listing.New(r, slices.Sorted(maps.Keys(s.State.Apps)), objectRows, applicationColumns...)
+	return page{Name: "applications", Title: "Applications", Nav: "/applications", Live: true,
+		Data: listing.Map(names, func(name string) applicationRow { return newApplicationRow(s, s.State.Apps[name]) })}
+}
+
+// An applicationView is an application, with what only this node knows of it.
 type applicationView struct {
-	Node    string
-	App     *applicationRow // nil: a new one
-	Values  *form           // what the form for the application shows
-	Slots   []string        // there are
+	applicationRow
+	Files    []apps.CodeFile
+	Obstacle error           // why this node cannot restart it
+	Online   map[string]bool // by node
+}
+
+func applicationPageOf(s *situation.Situation, a cluster.App, files []apps.CodeFile, obstacle error) page {
+	v := applicationView{newApplicationRow(s, a), files, obstacle, map[string]bool{}}
+	for _, r := range v.Runs {
+		v.Online[r.Node] = s.Seen[r.Node].Answers
+	}
+	return page{Name: "application", Title: "Application " + a.Name, Nav: "/applications", Live: true, Data: v}
+}
+
+// An applicationFormView is the form that adds or changes an application.
+type applicationFormView struct {
+	App     *cluster.App // nil: a new one
+	Slots   []string
 	Nodes   []string
-	Others  []string        // applications that it can start after
-	Files   []apps.CodeFile // codes on this node
+	Others  []string // applications that it can start after
 	Targets node.RestartTargets
+}
+
+// FileModes are who may read the files with codes.
+func (applicationFormView) FileModes() []choice {
+	return []choice{{Value: cluster.ModeOwner, Words: "The owner (0400)"}, {Value: "0440", Words: "The owner and the group (0440)"}}
 }
 
 func newApplicationPage(c *call) error {
 	f := newForm("app", map[string]string{"kind": cluster.RestartCommand, "delivery": cluster.DeliverNone, "filemode": cluster.ModeOwner})
-	return showApplication(c, nil, f)
+	return showApplicationForm(c, nil, f)
 }
 
 // formOf fills the form with what is known of an application.
@@ -84,39 +120,41 @@ func applicationPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	return showApplication(c, &a, formOf(a))
+	return showApplication(c, a, nil)
 }
 
-func showApplication(c *call, a *cluster.App, f *form) error {
-	v := newApplicationView(c.look(), a, f)
-	v.Targets = c.m.Node().RestartTargets()
-	if a != nil {
-		v.Files = c.m.Apps.Files(*a)
+func showApplication(c *call, a cluster.App, f *form) error {
+	var obstacle error
+	if a.On(c.m.Name()) {
+		obstacle = c.m.Apps.CheckRestart(a)
 	}
-	title := "Add application"
-	if a != nil {
-		title = "Application " + a.Name
-	}
-	return c.show(page{Name: "application", Title: title, Nav: "/applications", Form: f, Data: v})
+	p := applicationPageOf(c.look(), a, c.m.Apps.Files(a), obstacle)
+	p.Form = f
+	return c.show(p)
 }
 
-// newApplicationView shows an application, or an empty form when a is nil.
-func newApplicationView(s *situation.Situation, a *cluster.App, f *form) applicationView {
-	v := applicationView{Node: s.Node, Values: f, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names()}
-	for _, name := range slices.Sorted(maps.Keys(s.State.Apps)) {
-		if a == nil || name != a.Name {
-			v.Others = append(v.Others, name)
-		}
+func editApplicationPage(c *call) error {
+	a, err := c.m.Apps.Get(c.Param("name"))
+	if err != nil {
+		return err
 	}
-	if a == nil {
-		return v
+	return showApplicationForm(c, &a, formOf(a))
+}
+
+func showApplicationForm(c *call, a *cluster.App, f *form) error {
+	return c.show(applicationFormOf(c.look(), a, c.m.Node().RestartTargets(), f))
+}
+
+func applicationFormOf(s *situation.Situation, a *cluster.App, targets node.RestartTargets, f *form) page {
+	v := applicationFormView{App: a, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Others: slices.Sorted(maps.Keys(s.State.Apps)), Targets: targets}
+	p := page{Name: "applicationform", Title: "Add application", Nav: "/applications", Form: f}
+	if a != nil {
+		v.Slots, v.Nodes = union(v.Slots, a.Slots), union(v.Nodes, a.Nodes)
+		v.Others = slices.DeleteFunc(v.Others, func(name string) bool { return name == a.Name })
+		p.Title, p.Crumbs = "Edit "+a.Name, []crumb{{a.Name, paths.Application(a.Name)}}
 	}
-	if f.Name != "app" {
-		v.Values = formOf(*a)
-	}
-	r := newApplicationRow(s, *a)
-	v.App, v.Slots, v.Nodes = &r, union(v.Slots, a.Slots), union(v.Nodes, a.Nodes)
-	return v
+	p.Data = v
+	return p
 }
 
 // union is both lists as one, in order: what an application names may be gone by now.
@@ -177,6 +215,9 @@ func putApplication(c *call, a cluster.App, old *cluster.App, f *form, replaces 
 			if old != nil {
 				c.warnOfCodes(*old, a)
 			}
+			if !a.On(c.m.Name()) && a.Restart.Kind != cluster.RestartNone { // otherwise the next page checks it
+				c.warn("The restart method has not been checked, because the application does not run on " + c.m.Name() + ". To check it, open a node in the table.")
+			}
 			return c.done(paths.Application(a.Name), fmt.Sprintf("Application %s has been saved.", a.Name))
 		}
 		if f.outdated(err) && old != nil {
@@ -191,7 +232,7 @@ func putApplication(c *call, a cluster.App, old *cluster.App, f *form, replaces 
 			}
 		}
 	}
-	return showApplication(c, old, f)
+	return showApplicationForm(c, old, f)
 }
 
 // warnOfCodes says which codes an application keeps although it no longer gets them.
@@ -201,13 +242,32 @@ func (c *call) warnOfCodes(before, after cluster.App) {
 	}
 }
 
+func removeApplicationDialog(a cluster.App) dialog {
+	path := paths.Application(a.Name)
+	d := dialog{Title: "Remove " + a.Name, Nav: "/applications", Crumbs: []crumb{{a.Name, path}}, Back: path,
+		Text:   []string{"Keyferry no longer restarts the application. The program itself, its keys and its slots are not changed."},
+		Fields: []input{typeName(a.Name)}, Action: path + "/remove", Button: "Remove application", Danger: true}
+	if a.Delivery.Delivers() {
+		d.Warning = "The program keeps any code that it got, and can use the keys until you replace that code on the page of each slot."
+	}
+	return d
+}
+
+func removeApplicationPage(c *call) error {
+	a, err := c.m.Apps.Get(c.Param("name"))
+	if err != nil {
+		return err
+	}
+	return c.show(removeApplicationDialog(a).page(newForm("remove", nil)))
+}
+
 // removeApplication wants the name typed, so that nobody removes the wrong one.
 func removeApplication(c *call) error {
 	a, err := c.m.Apps.Get(c.Param("name"))
 	if err != nil {
 		return err
 	}
-	show := func(c *call, f *form) error { return showApplication(c, &a, f) }
+	show := func(c *call, f *form) error { return c.show(removeApplicationDialog(a).page(f)) }
 	return c.typed("remove", a.Name, "To remove the application, type its name: %s.", show, func(*form) error {
 		if err := c.m.Apps.Remove(c.Request().Context(), c.actor, a.Name); err != nil {
 			return err
@@ -228,7 +288,7 @@ func restartApplication(c *call) error {
 		if err == nil {
 			return c.redirect(paths.Job(job.ID))
 		}
-		return c.again(f, "", err, func(c *call, f *form) error { return showApplication(c, &a, f) })
+		return c.again(f, "", err, func(c *call, f *form) error { return showApplication(c, a, f) })
 	}
 	c.patience(httpserve.RestartTimeout)
 	r, err := c.m.Apps.Restart(c.Request().Context(), c.actor, a.Name)
@@ -248,7 +308,7 @@ func restartApplication(c *call) error {
 			return err
 		}
 	}
-	return showApplication(c, &a, f)
+	return showApplication(c, a, f)
 }
 
 // runMark is how an application stands on a node.

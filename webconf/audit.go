@@ -119,7 +119,14 @@ func auditPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.show(page{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(c.look(), f, before, c.covering())})
+	return c.show(page{Name: "audit", Title: "Audit log", Nav: "/audit", Live: before == 0, Data: newAuditView(c.look(), f, before, c.covering())})
+}
+
+func exportAuditPage(c *call) error {
+	return c.show(dialog{Title: "Export audit log", Nav: "/audit", Guide: "audit#verify-it", Action: "/audit/export", Button: "Export audit log",
+		Text:   []string{"The HSM of " + c.m.Name() + " signs the file, and “keyferry audit verify” checks it on any machine. The export is recorded in the audit log."},
+		Fields: []input{{Name: "since", Label: "From (UTC)", Type: "date", Optional: true}, {Name: "until", Label: "Until (UTC)", Type: "date", Optional: true}},
+	}.page(newForm("export", map[string]string{"since": c.QueryParam("since"), "until": c.QueryParam("until")})))
 }
 
 func exportAudit(c *call) error {

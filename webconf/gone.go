@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
@@ -19,17 +20,25 @@ type departure struct {
 	name  string // of its form, and in its path
 	title string
 	ask   string // for the name of the node
+	help  string // as page.Guide
 	guide func(*situation.Situation, *goneView)
 	act   func(c *call, node string, giveUp bool) error
 }
 
 var (
 	// replacing does the first two steps in one: the broken node goes, and there is an invitation for its name.
-	replacing = &departure{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.", guide: guideReplacing,
+	replacing = &departure{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.", guide: guideReplacing, help: "set-up-a-cluster#replace-a-broken-node",
 		act: func(c *call, node string, giveUp bool) error {
 			return c.showInvited(c.m.Replace(c.Request().Context(), c.actor, node, giveUp, api.ReplacementTime))
 		}}
-	stealing = &departure{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.", guide: guideStolen,
+	removing = &departure{name: "remove", title: "Remove %s", ask: "To remove the node, type its name: %s.", guide: guideRemoving, help: "set-up-a-cluster#remove-a-node",
+		act: func(c *call, node string, giveUp bool) error {
+			if err := c.m.Remove(c.Request().Context(), c.actor, node, giveUp); err != nil {
+				return err
+			}
+			return c.done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", node))
+		}}
+	stealing = &departure{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.", guide: guideStolen, help: "stolen-node",
 		act: func(c *call, node string, _ bool) error {
 			if err := c.m.DeclareStolen(c.Request().Context(), c.actor, node); err != nil {
 				return err
@@ -70,6 +79,7 @@ type step struct {
 	Do, Text   string
 	Done       bool
 	Link, Path string
+	Manages    bool // the link is for those who manage nodes
 }
 
 // page shows what would happen.
@@ -80,7 +90,7 @@ func (d *departure) show(c *call, f *form) error {
 	if err != nil {
 		return err
 	}
-	if !t.Member && d == stealing {
+	if !t.Member && d != replacing {
 		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
 	}
 	return c.show(d.pageOf(c.look(), t, f))
@@ -93,13 +103,25 @@ func (d *departure) pageOf(s *situation.Situation, t coverage.Theft, f *form) pa
 	}
 	v.Fallbacks = backedup.Sentences(backedup.OnlyOn(s.State, t.Node))
 	d.guide(s, v)
-	return page{Name: "gone", Title: v.Title, Nav: "/cluster", Form: f, Data: v}
+	return page{Name: "gone", Title: v.Title, Nav: "/cluster", Guide: d.help, Form: f, Data: v}
 }
 
 // take wants the name typed: it cannot be taken back.
 func (d *departure) take(c *call) error {
 	name := c.Param("node")
 	return c.typed(d.name, name, d.ask, d.show, func(f *form) error { return d.act(c, name, f.text("giveup") != "") })
+}
+
+func guideRemoving(s *situation.Situation, v *goneView) {
+	v.About, v.Still = "For a node that is no longer needed.", "Synchronize its keys first."
+	v.Held = slices.DeleteFunc(slices.Clone(v.Held), func(k coverage.TheftKey) bool { return len(k.Others) > 0 })
+	v.Instead = &alternative{"If it has been compromised,", "declare it stolen", gonePath("stolen", v.Node)}
+	v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
+	v.Happens = []string{"The other nodes refuse its connections, and people who are logged in on it cannot change anything.",
+		"Its vote, its tokens in slots and the trust in it are removed.", "Its HSM and the keys in it are not changed."}
+	if v.Button = "Remove node"; v.Node == s.Node {
+		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node to remove it."
+	}
 }
 
 func guideReplacing(s *situation.Situation, v *goneView) {
@@ -118,15 +140,25 @@ func guideReplacing(s *situation.Situation, v *goneView) {
 	v.Steps = replacingSteps(s, v)
 }
 
+// replacementTime is how long after it has joined a machine is still shown as a replacement.
+const replacementTime = 7 * 24 * time.Hour
+
+// isReplacement reports whether a member has joined lately, after a node with its name was removed.
+func isReplacement(s *situation.Situation, name string) bool {
+	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e cluster.Entry) bool {
+		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == cluster.Done
+	})
+}
+
 // replacingSteps tells how far the replacement has come.
 func replacingSteps(s *situation.Situation, v *goneView) []step {
-	entered, invited := v.Member && v.Answers, false
+	entered, invited := v.Member && v.Answers && isReplacement(s, v.Node), false
 	for _, i := range s.State.Invites {
-		invited = invited || i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires)
+		invited = invited || !v.Member && i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires)
 	}
 	var missing []string                     // slots that it is to get
 	for label, slot := range s.State.Slots { // of a dead one, those that it had; nobody remembers them once it is removed
-		if _, has := slot.Seats[v.Node]; has == (v.Member && !v.Answers) && len(slot.Seats) > 0 {
+		if _, has := slot.Seats[v.Node]; has == (v.Member && !entered) && len(slot.Seats) > 0 {
 			missing = append(missing, label)
 		}
 	}
@@ -135,17 +167,21 @@ func replacingSteps(s *situation.Situation, v *goneView) []step {
 		p, ok := k.Nodes[v.Node]
 		return ok && p != coverage.Present && p != coverage.Unknown
 	})
-	remove := step{Do: "Remove " + v.Node + ".", Text: "The button above does this and the next step.", Link: "Remove a node", Path: "/cluster?still=1#remove"}
+	remove := step{Do: "Remove " + v.Node + ".", Text: "The button above does this and the next step."}
 	switch {
 	case !v.Member:
 		remove = step{Do: remove.Do, Text: "The cluster has no node with this name.", Done: true}
+	case entered:
+		remove.Text, remove.Done = "The earlier machine was removed.", true
 	case v.Answers:
-		remove = step{Do: remove.Do, Text: "The node is online. If this is already the new machine, continue below."}
+		remove.Text = "The node is online. Stop its daemon, then open this page again."
 	}
 	invite := step{Do: "Invite " + v.Node + ".", Done: entered || invited}
 	switch {
+	case !invite.Done && v.Member:
+		invite.Text = "You get the invitation when you remove the node."
 	case !invite.Done:
-		invite.Text, invite.Link, invite.Path = "Create an invitation for the same name.", "Add a node", "/cluster?still=1#invite"
+		invite.Text, invite.Link, invite.Path, invite.Manages = "Create an invitation for the same name.", "Add node", "/cluster/invitations?node="+url.QueryEscape(v.Node), true
 	case !entered:
 		invite.Text = "There is an open invitation for this name."
 	}
@@ -156,7 +192,7 @@ func replacingSteps(s *situation.Situation, v *goneView) []step {
 	later := []step{
 		{Do: "Join the new machine to the cluster.", Done: entered,
 			Text: "Install Keyferry, write a configuration with the name " + v.Node + " and the same addresses, and open WebConf on the new machine. It asks for the values from the invitation."},
-		{Do: "Create its slots.", Done: entered && len(missing) == 0, Text: "On its console, create each slot with the same label" + labels + ". For slots in shared mode, then set the custodians again."},
+		{Do: "Create its slots.", Done: entered && len(missing) == 0, Text: "Create each slot on it with the same label" + labels + ". For slots in shared mode, then set the custodians again."},
 		{Do: "Copy the keys.", Done: entered && len(missing) == 0 && !gaps, Link: "Key synchronization", Path: "/sync",
 			Text: "Slots that are synchronized automatically need no action. For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
 		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage", Path: "/coverage?show=gaps"},
@@ -171,7 +207,7 @@ func replacingSteps(s *situation.Situation, v *goneView) []step {
 
 // storedCodes says who can open the slots of a machine, by what protects the codes that it has stored.
 var storedCodes = map[string]string{
-	cluster.ByTPM:        "Its stored codes are sealed to its TPM. Anyone who has the whole machine may be able to open slots in generated mode.",
+	cluster.ByTPM:        "Its stored codes are sealed to its TPM. Anyone who has the whole machine may be able to activate slots in generated mode.",
 	cluster.ByPassphrase: "Its stored codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
 }
 
@@ -179,7 +215,7 @@ func guideStolen(s *situation.Situation, v *goneView) {
 	v.About = "For a node that has been compromised: it was stolen, or an attacker controls it."
 	v.Instead = &alternative{"If it is only broken,", "replace it", gonePath("replace", v.Node)}
 	if v.Button = v.Title; v.Node == s.Node {
-		v.Button, v.Cannot = "", "You are on "+v.Node+". Open this page on another node of the cluster."
+		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node of the cluster."
 	}
 	packages, invites := "There are no pending packages.", "There are no open invitations."
 	if n := v.Packages; n > 0 {
@@ -195,13 +231,13 @@ func guideStolen(s *situation.Situation, v *goneView) {
 		"The list of its keys is kept until each key is marked as resolved."}
 	codes, known := storedCodes[v.Protector]
 	if !known {
-		codes = "Anyone who has the machine or its disk may be able to open slots in generated mode."
+		codes = "Anyone who has the machine or its disk may be able to activate slots in generated mode."
 	}
 	v.Steps = []step{
-		{Do: "Can its slots be opened?", Text: codes},
+		{Do: "Can its slots be activated?", Text: codes},
 		{Do: "Replace the keys", Text: "in these slots and revoke their certificates."},
 		{Do: "Change codes and passwords", Text: "that people entered there: authentication codes of manual slots, passwords of accounts."},
 		{Do: "Change the codes of applications:", Text: "applications on that machine may have stored codes that are also used on other nodes."},
-		{Do: "If it held the owner key,", Text: "replace the owner of the cluster after this.", Link: "Identity keys", Path: "/identity/keys"},
+		{Do: "If it held the owner key,", Text: "replace the owner of the cluster after this.", Link: "Identity keys", Path: "/identity/keys", Manages: true},
 	}
 }

@@ -1,13 +1,16 @@
 package webconf
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -19,7 +22,7 @@ type identityView struct {
 	Node    string
 	Owner   node.Certificate
 	Holders []string // nodes with the owner key
-	Nodes   []node.NodeIdentity
+	Nodes   listing.List[node.NodeIdentity]
 	Names   []string
 	Graph   *trustGraph
 	Matrix  []trustRow // empty when there are too many nodes for it
@@ -61,17 +64,32 @@ func (c trustCell) Path() string { return paths.Trust(c.Trusting, c.Trusted) }
 // mostMatrix is how many nodes the table of all pairs is drawn for: a page of 400 cells.
 const mostMatrix = 20
 
-func identityPage(c *call) error { return showIdentity(c, newForm("trust", nil)) }
-
-func showIdentity(c *call, f *form) error {
-	v := newIdentityView(c.m.Name(), c.m.Identities())
-	v.Console = c.look().Console
-	v.Serves = v.Console.Serves(c.look().Now)
-	return c.show(page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Form: f, Data: v})
+var identityColumns = []listing.Column[node.NodeIdentity]{
+	{Title: "Node", Key: "name", Compare: func(a, b node.NodeIdentity) int { return cmp.Compare(a.Node, b.Node) }},
+	{Title: "Certificate"},
+	{Title: "Valid until", Class: "extra", Key: "until", Compare: func(a, b node.NodeIdentity) int { return a.Certificate.NotAfter.Compare(b.Certificate.NotAfter) }},
+	{Title: "Accepts packages from", Class: "extra", Key: "trusts", Compare: func(a, b node.NodeIdentity) int { return len(a.Trusts) - len(b.Trusts) }},
+	{Title: "Actions", Class: "pinned acts"},
 }
 
-func newIdentityView(here string, ids node.Identities) identityView {
-	v := identityView{Node: here, Owner: ids.Owner, Nodes: ids.Nodes, Graph: newTrustGraph(ids, here), Next: ids.Next, Awaited: ids.Awaited}
+func identityPage(c *call) error {
+	r, err := c.listing("/identity")
+	if err != nil {
+		return err
+	}
+	v := newIdentityView(c.m.Name(), c.m.Identities(), r)
+	v.Console = c.look().Console
+	v.Serves = v.Console.Serves(c.look().Now)
+	return c.show(page{Name: "identity", Title: "Trust", Nav: "/identity", Live: true, Data: v})
+}
+
+// Untrusted are the other nodes from which a node accepts no packages.
+func (v identityView) Untrusted(n node.NodeIdentity) []string {
+	return slices.DeleteFunc(slices.Clone(v.Names), func(name string) bool { return name == n.Node || slices.Contains(n.Trusts, name) })
+}
+
+func newIdentityView(here string, ids node.Identities, r listing.Request) identityView {
+	v := identityView{Node: here, Owner: ids.Owner, Nodes: listing.New(r, ids.Nodes, objectRows, identityColumns...), Graph: newTrustGraph(ids, here), Next: ids.Next, Awaited: ids.Awaited}
 	edges := map[[2]string]coverage.TrustEdge{}
 	for _, e := range ids.Edges {
 		edges[[2]string{e.Trusting, e.Trusted}] = e
@@ -98,6 +116,14 @@ func newIdentityView(here string, ids node.Identities) identityView {
 	return v
 }
 
+func addTrustPage(c *call) error { return showAddTrust(c, newForm("trust", nil)) }
+
+func showAddTrust(c *call, f *form) error {
+	nodes := append([]choice{{Words: "Choose a node"}}, choices(c.look().Names())...)
+	return c.show(dialog{Title: "Add trust", Nav: "/identity", Action: "/identity/trust", Button: "Add trust", Text: []string{"Only packages that are created from now on are accepted."},
+		Fields: []input{{Name: "trusting", Label: "Node that accepts packages", Type: "select", Choices: nodes}, {Name: "trusted", Label: "Node that sends packages", Type: "select", Choices: nodes}}}.page(f))
+}
+
 // makeTrust makes one edge.
 func makeTrust(c *call) error {
 	f := c.readForm("trust")
@@ -122,7 +148,7 @@ func makeTrust(c *call) error {
 		}
 	}
 	if !f.ok() {
-		return showIdentity(c, f)
+		return showAddTrust(c, f)
 	}
 	return c.done("/identity", fmt.Sprintf("%s now accepts packages from %s. Packages that were created before are not accepted.", trusting, trusted))
 }
@@ -162,15 +188,36 @@ func removeTrust(c *call) error {
 	return c.done("/identity", fmt.Sprintf("%s no longer accepts packages from %s. It keeps the keys that it has.", s.Trusting, s.Trusted))
 }
 
+// A renewView has the two ways to certify this node again.
+type renewView struct {
+	Holders []string // nodes with the owner key
+	Key     string   // SHA-256 of the identity key
+}
+
+func renewPage(c *call) error { return showRenew(c, newForm("renew", nil)) }
+
+func showRenew(c *call, f *form) error {
+	var v renewView
+	for _, n := range c.m.Identities().Nodes {
+		if n.HoldsOwner {
+			v.Holders = append(v.Holders, n.Node)
+		}
+		if n.Node == c.m.Name() {
+			v.Key = n.Key
+		}
+	}
+	return c.show(page{Name: "renew", Title: "Renew certificate of " + c.m.Name(), Nav: "/identity", Guide: "identity#renew-a-certificate", Form: f, Data: v})
+}
+
 // renewIdentity has this node certified anew, with what was pasted or by the owner key in the cluster.
 func renewIdentity(c *call) error {
 	f := c.readForm("renew")
 	pic := f.pasted("paste the certificate from the owner").first()
 	if !f.ok() {
-		return showIdentity(c, f)
+		return showRenew(c, f)
 	}
 	if err := c.m.RenewIdentity(c.Request().Context(), c.actor, pic); err != nil {
-		return c.again(f, "certificate", err, showIdentity)
+		return c.again(f, "certificate", err, showRenew)
 	}
 	return c.done("/identity", fmt.Sprintf("The identity certificate of %s has been renewed. The key is the same, so nothing else has to change.", c.m.Name()))
 }

@@ -67,6 +67,8 @@ const (
 	mostColumns  = 8  // nodes of the matrix; with more of them, only those that lack a key are named
 	mostLacks    = 5  // of those nodes in one row
 	auditRows    = 50
+	objectRows   = 50  // of people, nodes, applications and signing clients
+	offeredKeys  = 30  // of a slot, to select for a signing client
 	plannedRows  = 200 // keys to choose from for a package
 	mostPackages = 10  // on the page where they are made; packageRows where all are listed
 	packageRows  = 50

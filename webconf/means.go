@@ -3,7 +3,6 @@ package webconf
 import (
 	"cmp"
 	"encoding/hex"
-	"regexp"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -98,13 +97,6 @@ func (c *call) means(account cluster.Account, base string) meansView {
 	return v
 }
 
-// A removeView is a factor that is about to go.
-type removeView struct {
-	Name, Factor, Base, Action string
-	Own                        bool
-	Pattern                    string
-}
-
 // A doomed factor is one that a request is about.
 type doomed struct {
 	account          cluster.Account
@@ -142,13 +134,15 @@ func (c *call) doomedFactor(account cluster.Account, base string) (doomed, error
 
 // showRemove asks once more before a factor goes.
 func showRemove(c *call, d doomed, f *form) error {
-	own := d.account.Name == c.actor.Name
-	p := page{Name: "factor", Title: "Remove " + d.what, Nav: "/account", Form: f, Data: removeView{
-		Name: d.account.Name, Factor: d.factor, Base: d.base, Action: d.base + factorPath(d.factor, d.id), Own: own, Pattern: regexp.QuoteMeta(d.account.Name)}}
-	if !own {
-		p.Nav, p.Crumbs = "/people", []crumb{{d.account.Name, d.base}}
+	ask := dialog{Title: "Remove " + d.what, Nav: "/account", Back: d.base, Action: d.base + factorPath(d.factor, d.id), Button: "Remove login method", Danger: true,
+		Text: []string{"It no longer logs in on any node. The password still works."}, Fields: []input{ownPassword}}
+	if d.factor == cluster.FactorTOTP {
+		ask.Text = []string{"After this, the password alone is enough to log in."}
 	}
-	return c.show(p)
+	if name := d.account.Name; name != c.actor.Name {
+		ask.Nav, ask.Crumbs, ask.Fields = "/people", []crumb{{name, d.base}}, []input{typeName(name)}
+	}
+	return c.show(ask.page(f))
 }
 
 func (c *call) ownDoomed() (doomed, error) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/hsms"
-	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -20,7 +19,11 @@ type nodeView struct {
 	Reported time.Time // when the node last reported its modules; zero: never
 	Modules  []nodeModule
 	Apps     []nodeApp
-	HSMPath  string
+	Base     string // before the paths of the pages that the node itself shows
+	Alerts   []situation.Problem
+	Alone    bool // it is the only node
+
+	Fingerprint string // of its TLS certificate; known only for this node
 }
 
 type nodeModule struct {
@@ -32,7 +35,6 @@ type nodeApp struct {
 	App  cluster.App
 	Run  situation.AppState
 	Mark words.Mark
-	Path string // on the console of the node, where it can be restarted
 }
 
 // Restartable reports whether Keyferry can restart the application.
@@ -43,18 +45,32 @@ func (v nodeView) Uptime() string { return words.Span(v.Seen.Last.Sub(v.Started)
 
 var unknownMark = words.Mark{Tone: "mute", Icon: "unknown", Word: "Not known"}
 
-func nodePage(c *call) error {
-	name := c.Param("node")
-	if _, ok := c.m.State().Nodes[name]; !ok {
-		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)}
+// member returns the node in the path.
+func (c *call) member() (cluster.Node, error) {
+	n, ok := c.m.State().Nodes[c.Param("node")]
+	if !ok {
+		return n, &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", c.Param("node"))}
 	}
-	report, current := c.m.HSMs.Of(c.Request().Context(), name)
-	return c.show(page{Name: "node", Title: "Node " + name, Nav: "/cluster", Data: newNodeView(c.look(), name, report, current)})
+	return n, nil
+}
+
+func nodePage(c *call) error {
+	n, err := c.member()
+	if err != nil {
+		return err
+	}
+	report, current := c.m.HSMs.Of(c.Request().Context(), n.Name)
+	v := newNodeView(c.look(), n.Name, report, current)
+	if v.Here {
+		v.Fingerprint, _ = c.m.Fingerprint() // without one there is no console
+	}
+	return c.show(page{Name: "node", Title: "Node " + n.Name, Nav: "/cluster", Live: true, Data: v})
 }
 
 // newNodeView shows the state of modules only if the report is current, and that of applications only if the node is online.
 func newNodeView(s *situation.Situation, name string, report hsms.Report, current bool) nodeView {
-	v := nodeView{nodeRow: newNodeRow(s, s.State.Nodes[name]), Reported: report.Time, HSMPath: s.PageOn(name, "/hsm")}
+	v := nodeView{nodeRow: newNodeRow(s, s.State.Nodes[name]), Reported: report.Time, Base: s.PageOn(name, ""), Alone: len(s.State.Nodes) == 1}
+	v.Alerts = slices.DeleteFunc(situation.Separate(s.Problems()), func(p situation.Problem) bool { return p.Node != name || p.Severity == situation.Info })
 	if uptime, ok := v.Seen.Uptime(); ok {
 		v.Started = v.Seen.Last.Add(-uptime)
 	}
@@ -76,7 +92,7 @@ func newNodeView(s *situation.Situation, name string, report hsms.Report, curren
 		if i < 0 || !row.On(name) {
 			continue
 		}
-		a := nodeApp{row.App, row.Runs[i], runMark(row.Runs[i]), s.PageOn(name, paths.Application(app))}
+		a := nodeApp{row.App, row.Runs[i], runMark(row.Runs[i])}
 		if !v.Seen.Answers {
 			a.Mark, a.Run = unknownMark, situation.AppState{Node: name, Run: a.Run.Run}
 		}

@@ -6,66 +6,27 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
 type clusterView struct {
-	Node        string
-	Name        string
-	Created     time.Time
-	Nodes       []nodeRow
-	Quorum      bool
-	Votes       coverage.Votes
-	Fingerprint string
-	Ends        time.Time // of this node's TLS certificate
-	FromFiles   bool      // the console has another one
-	Invites     []inviteRow
-	Invitation  *node.Invitation // just made, and shown once
-	Waits       string           // for whose approval it waits
-	OwnerEnds   time.Time
-	Entering    []string // nodes that were let in a moment ago
-	Watching    bool     // the page loads itself again, and has no forms that this would empty
-}
-
-// Older are the nodes that an upgrade has not come to yet.
-func (v clusterView) Older() []string {
-	var names []string
-	for _, n := range v.Nodes {
-		if n.Older {
-			names = append(names, n.Name)
-		}
-	}
-	return names
-}
-
-// Others tells whether there is a node to remove.
-func (v clusterView) Others() bool { return len(v.Nodes) > 1 }
-
-// Removable are the other nodes.
-func (v clusterView) Removable() []string {
-	var names []string
-	for _, n := range v.Nodes {
-		if !n.Here {
-			names = append(names, n.Name)
-		}
-	}
-	return names
-}
-
-// Life is how long the invitation is good once it is approved.
-func (v clusterView) Life() string {
-	return words.Span(time.Duration(v.Invitation.Seconds) * time.Second)
+	Nodes   listing.List[nodeRow]
+	Quorum  bool
+	Votes   coverage.Votes
+	Invites []inviteRow
+	Older   []string // nodes that an upgrade has not come to yet
+	Stolen  bool     // a node was declared stolen
 }
 
 // A nodeRow is one node of the cluster.
@@ -83,59 +44,51 @@ type nodeRow struct {
 	Older    bool   // its program is older than that of other nodes
 	HasOwner bool   // the owner key is on its admin token
 	Entry    string // how far it is, where it is no full member yet
-
-	Fallbacks []string // what brings back the keys that only it has
+	Troubled bool   // it is online, and has an alert
 }
 
-// An inviteRow is a one-time code that has not been used.
+// Votes reports whether the node has a vote.
+func (r nodeRow) Votes() bool { return r.Role == "Leader" || r.Role == "Voter" }
+
+// An inviteRow is an invitation that has not been used.
 type inviteRow struct {
 	Hash string
 	cluster.Invite
 }
 
-func clusterPage(c *call) error {
-	return showCluster(c, newForm("invite", map[string]string{"hours": "1"}), nil)
+var nodeColumns = []listing.Column[nodeRow]{
+	{Title: "Node", Key: "name", Compare: func(a, b nodeRow) int { return cmp.Compare(a.Name, b.Name) }},
+	{Title: "State", Key: "state", Compare: func(a, b nodeRow) int { return cmp.Compare(a.Mark.Word, b.Mark.Word) }},
+	{Title: "Role", Key: "role", Compare: func(a, b nodeRow) int { return cmp.Compare(a.Role, b.Role) }},
+	{Title: "Slots active", Class: "extra"},
+	{Title: "Address for nodes", Class: "extra"},
+	{Title: "Version", Class: "extra", Key: "version", Compare: func(a, b nodeRow) int { return cmp.Compare(a.Version, b.Version) }},
 }
+
+func clusterPage(c *call) error { return showCluster(c, nil) }
 
 // entryTime is how long a new node may take until something is wrong: its HSM makes keys first, and a slow
 // one takes a minute.
 const entryTime = 10 * time.Minute
 
-func showCluster(c *call, f *form, made *node.Invitation, waits ...string) error {
-	v := newClusterView(c.look())
-	v.Fingerprint, _ = c.m.Fingerprint() // without one there is no console
-	v.FromFiles = c.look().Console.Serves(c.look().Now)
-	v.Waits = strings.Join(waits, " ")
-	v.Invitation, v.OwnerEnds = made, c.look().OwnerEnds
-	p := page{Name: "cluster", Title: "Cluster " + v.Name, Nav: "/cluster", Form: f}
-	if v.Watching = len(v.Entering) > 0 && c.Request().Method == get && c.QueryParam("still") == ""; v.Watching {
-		p.Refresh = 3
+func showCluster(c *call, f *form) error {
+	r, err := c.listing("/cluster")
+	if err != nil {
+		return err
 	}
-	p.Data = v
-	return c.show(p)
+	return c.show(page{Name: "cluster", Title: "Nodes", Nav: "/cluster", Live: true, Form: f, Data: newClusterView(c.look(), r)})
 }
 
-func newClusterView(s *situation.Situation) clusterView {
-	v := clusterView{Node: s.Node, Name: s.State.Cluster.Name, Created: s.State.Cluster.Created, Quorum: s.Status.Quorum,
-		Votes: s.Votes(), Ends: s.CertificateEnds}
-	alone := map[string]bool{} // so that the keys of most nodes need not be compared
-	for _, k := range s.Coverage {
-		if k.Alone || len(k.Holders) == 1 {
-			for _, name := range k.Holders {
-				alone[name] = true
-			}
-		}
-	}
+func newClusterView(s *situation.Situation, r listing.Request) clusterView {
+	v := clusterView{Quorum: s.Status.Quorum, Votes: s.Votes(), Older: s.State.Older(), Stolen: len(s.State.Stolen) > 0}
+	var rows []nodeRow
+	troubled := situation.Troubled(s.Problems())
 	for _, name := range s.Names() {
-		r := newNodeRow(s, s.State.Nodes[name])
-		if !r.Here && alone[name] {
-			r.Fallbacks = backedup.Sentences(backedup.OnlyOn(s.State, name))
-		}
-		v.Nodes = append(v.Nodes, r)
-		if r.Status != cluster.Connected && s.Now.Sub(r.Joined) < entryTime {
-			v.Entering = append(v.Entering, name)
-		}
+		row := newNodeRow(s, s.State.Nodes[name])
+		row.Troubled = row.Seen.Answers && (troubled[name] || s.HealthMark(name).Tone != "ok")
+		rows = append(rows, row)
 	}
+	v.Nodes = listing.New(r, rows, objectRows, nodeColumns...)
 	for _, hash := range slices.Sorted(maps.Keys(s.State.Invites)) {
 		if i := s.State.Invites[hash]; i.Used == "" && s.Now.Before(i.Expires) {
 			v.Invites = append(v.Invites, inviteRow{hash, i})
@@ -158,7 +111,7 @@ func entryWords(n cluster.Node, now time.Time) string {
 	case !long:
 		return "It has been admitted and should report within a few seconds."
 	}
-	return fmt.Sprintf("Admitted %s, but joining was never completed. Check that its daemon is running and can reach the node addresses listed here. If joining was interrupted, join again there with the same code while it is valid. "+
+	return fmt.Sprintf("Admitted %s, but joining was never completed. Check that its daemon is running and can reach the node addresses listed here. If joining was interrupted, join again there with the same invitation code while it is valid. "+
 		"Otherwise remove the node here, clear its data directory, and invite it again.", words.Relative(n.Joined, now))
 }
 
@@ -187,30 +140,58 @@ func newNodeRow(s *situation.Situation, n cluster.Node) nodeRow {
 	return r
 }
 
-// inviteNode makes a one-time code and shows it in the answer itself: it is in no address and no
-// session, and nobody can see it again.
+func invitePage(c *call) error {
+	return showInvite(c, newForm("invite", map[string]string{"hours": "1", "node": c.QueryParam("node")}))
+}
+
+func showInvite(c *call, f *form) error {
+	return c.show(dialog{Title: "Add node", Nav: "/cluster", Guide: "set-up-a-cluster#3-add-the-other-nodes", Action: "/cluster/invitations", Button: "Create invitation",
+		Text: []string{"An invitation lets one node join, once. Its clock must be in sync with the other nodes."},
+		Fields: []input{{Name: "node", Label: "Name of the new node", Hint: "As in its configuration; if empty, any name is accepted.", Optional: true},
+			{Name: "hours", Label: "Valid for (hours)", Type: "number", Min: 1, Max: api.MaxInvitationHours}}}.page(f))
+}
+
+// inviteNode shows the invitation code in the answer itself: it is in no address and no session, and nobody can see it again.
 func inviteNode(c *call) error {
 	f := c.readForm("invite")
 	hours, err := strconv.Atoi(f.text("hours"))
 	if err != nil || hours < 1 || hours > api.MaxInvitationHours {
 		f.fail("hours", "Enter how many hours the invitation is valid: a number from 1 to %d.", api.MaxInvitationHours)
-		return showCluster(c, f, nil)
+		return showInvite(c, f)
 	}
 	if err := c.showInvited(c.m.Invite(c.Request().Context(), c.actor, f.text("node"), time.Duration(hours)*time.Hour)); err != nil {
-		return c.again(f, "node", err, func(c *call, f *form) error { return showCluster(c, f, nil) })
+		return c.again(f, "node", err, showInvite)
 	}
 	return nil
 }
 
 // showInvited shows an invitation, also one that waits for an approval.
 func (c *call) showInvited(made node.Invitation, err error) error {
-	waits := ""
-	if made.Code != "" && httperr.Approval(err) != "" {
-		waits = err.Error()
-	} else if err != nil {
+	if err != nil && (made.Code == "" || httperr.Approval(err) == "") {
 		return err
 	}
-	return showCluster(c, newForm("invite", map[string]string{"hours": "1"}), &made, words.Sentence(waits))
+	return c.show(invitationPage(made, err))
+}
+
+func invitationPage(made node.Invitation, err error) page {
+	life := time.Duration(made.Seconds) * time.Second
+	title, valid := "Invitation", words.Span(life)
+	if made.Expires.IsZero() {
+		valid += " once it is approved"
+	}
+	v := secretView{Text: "Open WebConf on the new node, and enter the setup code that “keyferry first-code” prints there. To join, it asks for these values:",
+		Facts:    []secretFact{{"Address", made.Address, "copy"}, {"Fingerprint", made.Fingerprint, "block"}, {"Invitation code", made.Code, "code"}, {"Valid for", valid, ""}},
+		Notes:    []string{"Do not send the invitation code the same way as the fingerprint. Tell it by telephone, for example."},
+		Commands: []given{{"Without a browser, run this on the new node:", made.Command()}}, Links: []crumb{{"Back to nodes", "/cluster"}}}
+	if made.Certified {
+		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry ident gen-csr” there.")
+	}
+	if made.Node != "" {
+		title += " for " + made.Node
+	} else {
+		v.Another = &dialog{Action: "/cluster/invitations", Hidden: []given{{"hours", strconv.Itoa(int(life.Hours()))}}, Button: "Invite another node"}
+	}
+	return v.page(title, "/cluster", err)
 }
 
 func withdrawInvitation(c *call) error {
@@ -219,6 +200,21 @@ func withdrawInvitation(c *call) error {
 		return err
 	}
 	return c.done("/cluster", fmt.Sprintf("The invitation %s has been withdrawn.", f.Value("hash")[:8]))
+}
+
+func votePage(c *call) error {
+	n, err := c.member()
+	if err != nil {
+		return err
+	}
+	d := dialog{Title: "Remove vote from " + n.Name, Nav: "/cluster", Crumbs: []crumb{{n.Name, paths.Node(n.Name)}}, Back: paths.Node(n.Name), Guide: "set-up-a-cluster#votes-and-clusters-of-two-nodes",
+		Action: "/cluster/vote", Button: "Remove vote", Hidden: []given{{"node", n.Name}, {"vote", "no"}},
+		Text: []string{"Changes no longer wait for this node. It keeps its keys, and people can still use it. Do this for one of two nodes before you switch it off, so that the other can continue alone."}}
+	if n.NoVote {
+		d.Title, d.Button, d.Hidden[1].Value = "Allow "+n.Name+" to vote", "Allow to vote", "yes"
+		d.Text = []string{"The cluster assigns votes automatically, to 1, 2, 3 or 5 nodes. This node can get one again."}
+	}
+	return c.show(d.page(newForm("vote", nil)))
 }
 
 // setVote gives a node a vote, or takes it.
@@ -237,18 +233,18 @@ func setVote(c *call) error {
 	return c.done("/cluster", fmt.Sprintf("Node %s no longer votes. Nothing else has changed.", name))
 }
 
-// removeNode wants the name typed, which also says which node it is.
+// removeNode is the earlier address for removing a node: the typed name also says which node it is.
 func removeNode(c *call) error {
 	f := c.readForm("remove")
 	name := f.text("name")
 	if _, ok := c.m.State().Nodes[name]; !ok {
-		f.fail("name", "Type the name of the node to remove, exactly as in the table.")
-		return showCluster(c, f, nil)
+		f.fail("", "Type the name of the node to remove, exactly as in the table.")
+		return showCluster(c, f)
 	}
-	if err := c.m.Remove(c.Request().Context(), c.actor, name, f.text("giveup") != ""); err != nil {
-		return c.again(f, "name", err, func(c *call, f *form) error { return showCluster(c, f, nil) })
+	if err := removing.act(c, name, f.text("giveup") != ""); err != nil {
+		return c.again(f, "", err, showCluster)
 	}
-	return c.done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", name))
+	return nil
 }
 
 type removedView struct {

@@ -27,7 +27,7 @@ const mostNotices = 100
 func notificationsPageOf(o notify.Overview, tests []notify.TestResult) page {
 	more := max(0, len(o.Notices)-mostNotices)
 	o.Notices = o.Notices[more:]
-	return page{Name: "notifications", Title: "Notifications", Nav: paths.Notifications, Data: notificationsView{o, more, tests}}
+	return page{Name: "notifications", Title: "Notifications", Nav: paths.Notifications, Live: true, Data: notificationsView{o, more, tests}}
 }
 
 func notificationsPage(c *call) error {

@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,15 +9,12 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
-
-type peopleView struct {
-	People []personRow
-}
 
 // A personRow is one account as pages show it.
 type personRow struct {
@@ -45,9 +43,6 @@ func (r personRow) Ways() string {
 	return strings.Join(ways, ", ")
 }
 
-// Pattern matches the name and nothing else, for browsers.
-func (r personRow) Pattern() string { return strings.ReplaceAll(r.Name, ".", `\.`) }
-
 // Mark is whether the person can work.
 func (r personRow) Mark() words.Mark {
 	switch {
@@ -63,26 +58,34 @@ func (r personRow) Mark() words.Mark {
 	return words.Mark{Tone: "ok", Icon: "ok", Word: "Enabled"}
 }
 
+var peopleColumns = []listing.Column[personRow]{
+	{Title: "Account", Key: "name", Compare: func(a, b personRow) int { return cmp.Compare(a.Name, b.Name) }},
+	{Title: "Roles", Key: "roles", Compare: func(a, b personRow) int { return slices.Compare(a.RoleWords, b.RoleWords) }},
+	{Title: "State", Key: "state", Compare: func(a, b personRow) int { return cmp.Compare(a.Mark().Word, b.Mark().Word) }},
+	{Title: "Login method", Class: "extra", Key: "method", Compare: func(a, b personRow) int { return cmp.Compare(a.Ways(), b.Ways()) }},
+	{Title: "Last login", Class: "extra", Key: "login", Compare: func(a, b personRow) int { return a.LastLogin.Compare(b.LastLogin) }},
+}
+
 func peoplePage(c *call) error {
-	return c.show(page{Name: "people", Title: "People", Nav: "/people", Data: newPeopleView(c.m.Accounts.People(), c.actor.Name)})
-}
-
-func newPeopleView(people []people.Person, me string) peopleView {
-	var v peopleView
-	for _, p := range people {
-		v.People = append(v.People, newPersonRow(p, me))
+	r, err := c.listing("/people")
+	if err != nil {
+		return err
 	}
-	return v
+	return c.show(peoplePageOf(r, c.m.Accounts.People(), c.actor.Name))
 }
 
-type personView struct {
-	Person   *personRow // nil: a new one
-	Values   *form      // what the form shows
-	Roles    []roleBox
-	Password string // temporary, just made, and shown once
-	For      string // whose it is
-	Approval string // the request that the password waits for
-	Waits    string // what that is, in words
+func peoplePageOf(r listing.Request, people []people.Person, me string) page {
+	var rows []personRow
+	for _, p := range people {
+		rows = append(rows, newPersonRow(p, me))
+	}
+	return page{Name: "people", Title: "People", Nav: "/people", Live: true, Data: listing.New(r, rows, objectRows, peopleColumns...)}
+}
+
+// A personFormView is the form that adds or changes an account.
+type personFormView struct {
+	Person *personRow // nil: a new one
+	Roles  []roleBox
 }
 
 // A roleBox is one role to tick, with the slots that it can be for.
@@ -96,8 +99,8 @@ type roleBox struct {
 // roleWhats say what a role is for, where roles are given.
 var roleWhats = map[string]string{
 	cluster.SecurityOfficer: "Manages people, roles, policies, nodes and trust, and decides who holds the code of a slot.",
-	cluster.CryptoOfficer:   "Manages slots, keys, packages and applications. Opens and closes slots.",
-	cluster.CryptoUser:      "Opens and closes slots and restarts applications.",
+	cluster.CryptoOfficer:   "Manages slots, keys, packages and applications. Activates and deactivates slots.",
+	cluster.CryptoUser:      "Activates and deactivates slots, and restarts applications.",
 	cluster.Auditor:         "Views everything and exports the audit log, but cannot change anything.",
 	cluster.BackupOperator:  "Views everything, and creates, verifies and downloads backups. Cannot restore them or change how they are protected.",
 }
@@ -110,20 +113,16 @@ func newRoleBox(role string, slots []string) roleBox {
 	return box
 }
 
-func newPersonView(s *situation.Situation, p *people.Person, me string, f *form) personView {
-	v := personView{Values: f}
-	slots := slices.Sorted(maps.Keys(s.State.Slots))
-	if p != nil {
-		row := newPersonRow(*p, me)
-		v.Person = &row
-		if f == nil || f.Name != "person" {
-			v.Values = personForm(*p)
-		}
-	}
+func personFormOf(s *situation.Situation, p *people.Person, me string, f *form) page {
+	var v personFormView
 	for _, role := range cluster.Roles() {
-		v.Roles = append(v.Roles, newRoleBox(role, slots))
+		v.Roles = append(v.Roles, newRoleBox(role, slices.Sorted(maps.Keys(s.State.Slots))))
 	}
-	return v
+	if p == nil {
+		return page{Name: "personform", Title: "Add person", Nav: "/people", Form: f, Data: v}
+	}
+	v.Person = new(newPersonRow(*p, me))
+	return page{Name: "personform", Title: "Edit " + p.Name, Nav: "/people", Crumbs: []crumb{{p.Name, paths.Person(p.Name)}}, Form: f, Data: v}
 }
 
 // personForm fills the form with what an account is.
@@ -155,43 +154,65 @@ func personPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	return showPerson(c, &p, nil, "")
+	return c.show(page{Name: "person", Title: "Account " + p.Name, Nav: "/people", Live: true, Data: newPersonRow(p, c.actor.Name)})
 }
 
-func newPersonPage(c *call) error { return showPerson(c, nil, newForm("person", nil), "") }
+func newPersonPage(c *call) error { return showNewPerson(c, newForm("person", nil)) }
 
-func showPerson(c *call, p *people.Person, f *form, password string) error {
-	v := newPersonView(c.look(), p, c.actor.Name, f)
-	title := "Add person"
-	if p != nil {
-		title = "Account " + p.Name
-		v.Password, v.For = password, p.Name
+func showNewPerson(c *call, f *form) error {
+	return c.show(personFormOf(c.look(), nil, c.actor.Name, f))
+}
+
+// personFormPage shows a form about the account in the path.
+func personFormPage(name string) func(*call) error {
+	return func(c *call) error {
+		p, err := c.person()
+		if err != nil {
+			return err
+		}
+		f := personForm(p)
+		f.Name = name
+		return showPerson(c, p, f)
 	}
-	return c.show(page{Name: "person", Title: title, Nav: "/people", Form: f, Data: v})
 }
 
-// showWaitingPassword shows a password that is good once others have approved it. It is kept nowhere, so
-// this is the only time.
-func showWaitingPassword(c *call, name, password string, err error) error {
-	v := personView{Password: password, For: name, Approval: httperr.Approval(err), Waits: words.Sentence(httperr.Classify(err).Message)}
-	return c.show(page{Name: "person", Title: "Account " + name, Nav: "/people", Data: v})
+// showPerson shows the page of a form about an account.
+func showPerson(c *call, p people.Person, f *form) error {
+	path := paths.Person(p.Name)
+	d := dialog{Nav: "/people", Crumbs: []crumb{{p.Name, path}}, Back: path, Action: path + "/" + f.Name}
+	switch f.Name {
+	case "person":
+		return c.show(personFormOf(c.look(), &p, c.actor.Name, f))
+	case "password":
+		d.Title, d.Button = "Set temporary password for "+p.Name, "Set temporary password"
+		d.Text = []string{"The current password and one-time passwords stop working, and all sessions and API tokens of the account end now. The new password is shown to you once."}
+	case "enable":
+		d.Title, d.Button = "Enable "+p.Name, "Enable account"
+		d.Text = []string{"The person can log in again, with the same password and roles as before."}
+	case "disable":
+		d.Title, d.Button, d.Danger = "Disable "+p.Name, "Disable account", true
+		d.Text = []string{"All sessions and API tokens of the account end on all nodes, and its approvals no longer count. The person cannot log in until the account is enabled again."}
+	case "remove":
+		d.Title, d.Button, d.Danger, d.Fields = "Remove "+p.Name, "Remove account", true, []input{typeName(p.Name)}
+		d.Text = []string{"The account and its roles are deleted. Its actions stay in the audit log, where a later account with this name would look like the same person. To lock somebody out, disable the account instead."}
+	}
+	return c.show(d.page(f))
+}
+
+// temporaryPasswordPage shows a password, also one that waits for approval: it is kept nowhere.
+func temporaryPasswordPage(name, password string, err error) page {
+	return secretView{Text: "Give the password to the person directly. At their first login, they must choose their own.",
+		Facts: []secretFact{{"Account", name, ""}, {"Password", password, "code"}}, Links: []crumb{{"Back to people", "/people"}}}.page("Temporary password of "+name, "/people", err)
 }
 
 func newPerson(c *call) error {
 	f := c.readForm("person")
 	n := people.NewPerson{Name: f.text("name"), FullName: f.text("full_name"), Roles: rolesOf(f)}
 	password, err := c.m.Accounts.Add(c.Request().Context(), c.actor, n)
-	if httperr.Approval(err) != "" {
-		return showWaitingPassword(c, n.Name, password, err)
+	if err != nil && httperr.Approval(err) == "" {
+		return c.again(f, "name", err, showNewPerson)
 	}
-	if err != nil {
-		return c.again(f, "name", err, func(c *call, f *form) error { return showPerson(c, nil, f, "") })
-	}
-	p, err := c.m.Accounts.Person(n.Name)
-	if err != nil {
-		return err
-	}
-	return showPerson(c, &p, nil, password)
+	return c.show(temporaryPasswordPage(n.Name, password, err))
 }
 
 // personAct does something with an account and goes back to its page.
@@ -214,7 +235,7 @@ func personAct(c *call, name string, act func(p people.Person, f *form) (done st
 		}
 	}
 	if !f.ok() {
-		return showPerson(c, &p, f, "")
+		return showPerson(c, p, f)
 	}
 	if err := c.flash(done); err != nil {
 		return err
@@ -264,18 +285,12 @@ func resetPerson(c *call) error {
 	if err != nil {
 		return err
 	}
-	f := c.readForm("reset")
+	f := c.readForm("password")
 	password, err := c.m.Accounts.ResetPassword(c.Request().Context(), c.actor, p.Name)
-	if httperr.Approval(err) != "" {
-		return showWaitingPassword(c, p.Name, password, err)
+	if err != nil && httperr.Approval(err) == "" {
+		return c.again(f, "", err, func(c *call, f *form) error { return showPerson(c, p, f) })
 	}
-	if err != nil {
-		return c.again(f, "", err, func(c *call, f *form) error { return showPerson(c, &p, f, "") })
-	}
-	if p, err = c.person(); err != nil {
-		return err
-	}
-	return showPerson(c, &p, nil, password)
+	return c.show(temporaryPasswordPage(p.Name, password, err))
 }
 
 type rolesView struct {
@@ -310,5 +325,5 @@ func newRolesView() rolesView {
 }
 
 func rolesPage(c *call) error {
-	return c.show(page{Name: "roles", Title: "Role permissions", Nav: "/roles", Data: newRolesView()})
+	return c.show(page{Name: "roles", Title: "Roles", Nav: "/roles", Data: newRolesView()})
 }

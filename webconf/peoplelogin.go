@@ -21,11 +21,7 @@ func meansPage(c *call) error {
 	if a.Name == c.actor.Name {
 		return c.redirect("/account")
 	}
-	return showMeans(c, a, nil)
-}
-
-func showMeans(c *call, a cluster.Account, f *form) error {
-	return c.show(page{Name: "means", Title: "Login and sessions of " + a.Name, Nav: "/people", Crumbs: []crumb{{a.Name, paths.Person(a.Name)}}, Form: f, Data: c.means(a, paths.Login(a.Name))})
+	return c.show(page{Name: "means", Title: "Login and sessions of " + a.Name, Nav: "/people", Crumbs: []crumb{{a.Name, paths.Person(a.Name)}}, Data: c.means(a, paths.Login(a.Name))})
 }
 
 // unlockPerson lets somebody try passwords again.
@@ -73,13 +69,27 @@ func removeTheirFactor(c *call) error {
 	return c.done(d.base, "Removed the "+d.what+" of "+d.account.Name+".")
 }
 
+func theirCertificatePage(c *call) error {
+	a, err := c.otherAccount()
+	if err != nil {
+		return err
+	}
+	return showTheirCertificate(c, a, newForm("certificates", nil))
+}
+
+func showTheirCertificate(c *call, a cluster.Account, f *form) error {
+	d := certificateDialog("/people", paths.Login(a.Name))
+	d.Title, d.Crumbs = d.Title+" for "+a.Name, []crumb{{a.Name, paths.Person(a.Name)}}
+	return c.show(d.page(f))
+}
+
 func addTheirCertificate(c *call) error {
 	a, err := c.otherAccount()
 	if err != nil {
 		return err
 	}
 	failed := false
-	if err := addCertificate(c, a.Name, func(f *form) error { failed = true; return showMeans(c, a, f) }); err != nil || failed {
+	if err := addCertificate(c, a.Name, func(f *form) error { failed = true; return showTheirCertificate(c, a, f) }); err != nil || failed {
 		return err
 	}
 	return c.done(paths.Login(a.Name), "The certificate has been registered for "+a.Name+".")

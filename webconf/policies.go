@@ -1,32 +1,66 @@
 package webconf
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/node/approvals"
+	"github.com/keyferry/keyferry/webconf/words"
 )
 
-type policiesView struct {
-	Policies []approvals.PolicyView
-	Acts     []cluster.PolicyAct
-	Roles    []string
-	Act      string // chosen in the form
-	Role     string
-}
-
-func policiesPage(c *call) error {
-	return showPolicies(c, newForm("policy", map[string]string{"needs": "1", "role": cluster.SecurityOfficer}))
-}
+func policiesPage(c *call) error { return showPolicies(c, nil) }
 
 func showPolicies(c *call, f *form) error {
-	return c.show(page{Name: "policies", Title: "Approval policies", Nav: "/policies", Form: f,
-		Data: newPoliciesView(c.m.Approvals.Policies(), f)})
+	return c.show(page{Name: "policies", Title: "Policies", Nav: "/policies", Live: true, Form: f, Data: c.m.Approvals.Policies()})
 }
 
-func newPoliciesView(list []approvals.PolicyView, f *form) policiesView {
-	return policiesView{Policies: list, Acts: cluster.PolicyActs(), Roles: cluster.Approvers(), Act: f.Value("act"), Role: f.Value("role")}
+// policyValues fills the form with the policy on an act, or with the defaults.
+func policyValues(s *cluster.State, act string) *form {
+	p := s.Policies[act]
+	f := newForm("policy", map[string]string{"act": act, "needs": strconv.Itoa(max(p.Needs, 1)), "role": cmp.Or(p.Role, cluster.SecurityOfficer)})
+	if p.Signed {
+		f.Values.Set("signed", "yes")
+	}
+	return f
+}
+
+func policyPage(c *call) error { return showPolicy(c, policyValues(c.m.State(), c.QueryParam("act"))) }
+
+// showPolicy shows the form that changes the policy on the act in f, or else the one that adds a policy.
+func showPolicy(c *call, f *form) error {
+	act := input{Name: "act", Label: "Action", Type: "select"}
+	for _, a := range cluster.PolicyActs() {
+		if !c.m.State().CoveredAct(a.Act) {
+			act.Choices = append(act.Choices, choice{Value: a.Act, Words: words.PolicyWord(a.Act)})
+		}
+	}
+	slices.SortFunc(act.Choices, func(a, b choice) int { return cmp.Compare(a.Words, b.Words) })
+	role := input{Name: "role", Label: "Approver role", Type: "select"}
+	for _, r := range cluster.Approvers() {
+		role.Choices = append(role.Choices, choice{Value: r, Words: words.RoleWord(r)})
+	}
+	d := dialog{Title: "Add policy", Nav: "/policies", Guide: "people-and-approvals#before-you-set-a-policy", Action: "/policies", Button: "Set policy",
+		Warning: "The policy applies to everybody, including you and root on a node. Keep at least one more approver than it requires, because requesters cannot approve their own requests.",
+		Fields: []input{act, {Name: "needs", Label: "Number of approvers", Hint: "In addition to the requester.", Type: "number", Min: 1, Max: 10}, role,
+			{Name: "signed", Label: "Require approvals signed with passkeys, so that a compromised node cannot forge them", Type: "checkbox"}}}
+	if p, set := c.m.State().Policies[f.text("act")]; set {
+		d.Title, d.Fields = "Edit policy: "+words.PolicyWord(p.Act), d.Fields[1:]
+		d.Hidden = []given{{"act", p.Act}, {"version-" + p.Act, cmp.Or(f.Value("version-"+p.Act), versionText(p.Version))}}
+	}
+	return c.show(d.page(f))
+}
+
+func removePolicyPage(c *call) error {
+	p, set := c.m.State().Policies[c.QueryParam("act")]
+	if !set {
+		return c.redirect("/policies")
+	}
+	return c.show(dialog{Title: "Remove policy: " + words.PolicyWord(p.Act), Nav: "/policies", Action: "/policies/remove", Button: "Remove policy", Danger: true,
+		Text: []string{fmt.Sprintf("The action then needs no approval, unless another policy covers it. Removing the policy needs %s by the role %s.",
+			words.Plural(p.Needs, "approval"), words.RoleWord(p.Role))},
+		Hidden: []given{{"act", p.Act}, {"version", versionText(p.Version)}}}.page(newForm("remove", nil)))
 }
 
 func setPolicy(c *call) error {
@@ -34,7 +68,7 @@ func setPolicy(c *call) error {
 	needs, err := strconv.Atoi(f.text("needs"))
 	if err != nil {
 		f.fail("needs", "Enter how many people must approve: a number from 1 to 10.")
-		return showPolicies(c, f)
+		return showPolicy(c, f)
 	}
 	act := f.text("act")
 	saw, err := f.version("version-" + act)
@@ -46,9 +80,10 @@ func setPolicy(c *call) error {
 	}
 	policy := &cluster.SetPolicy{Act: act, Needs: needs, Role: f.text("role"), Replaces: saw, Signed: f.Value("signed") == "yes"}
 	if err := c.m.Approvals.PutPolicy(c.Request().Context(), c.actor, policy); f.outdated(err) {
-		return showPolicies(c, f)
+		f.Values = policyValues(c.m.State(), act).Values
+		return showPolicy(c, f)
 	} else if err != nil {
-		return c.again(f, "needs", err, showPolicies)
+		return c.again(f, "needs", err, showPolicy)
 	}
 	return c.done("/policies", fmt.Sprintf("This action now needs approval: %s.", PolicyWord(act)))
 }

@@ -48,7 +48,7 @@ var forwardable = []string{
 	"POST /escrow/master-keys", "POST /escrow/keys/:fingerprint/recover", "POST /coverage/:label/:fingerprint/escrow",
 
 	"GET /applications/:name", "POST /applications/:name", "POST /applications/:name/remove", "POST /applications/:name/restart",
-	"GET /identity", "GET /identity/request.csr", "POST /identity/renew",
+	"GET /identity", "GET /identity/request.csr", "GET /identity/renew", "POST /identity/renew",
 	"GET /identity/keys", "POST /identity/keys/request", "POST /identity/keys/node",
 	"GET /jobs", "GET /jobs/:id", "GET /repeat/:id",
 }

@@ -85,7 +85,7 @@ func showSettings(c *call, f *form, said string) error {
 	} else {
 		v.Editing = true
 	}
-	return c.show(page{Name: "settings", Title: "Cluster settings", Nav: "/cluster/settings", Form: f, Data: v})
+	return c.show(page{Name: "settings", Title: "Cluster settings", Nav: "/cluster/settings", Live: !v.Editing, Form: f, Data: v})
 }
 
 // presentSettings is what stands in the form at first: nothing where nothing is set.

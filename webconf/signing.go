@@ -1,111 +1,140 @@
 package webconf
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // signingPath is the page of the programs that request signatures.
 const signingPath = "/signing-clients"
 
-type signingView struct {
-	Clients   []signingRow
-	Suspended []string // by a restore
-	Slots     []string
-	URL       string
-	Made      *addedClient // just now, with its access token
-	Add       *form        // what the form for a new one shows
+// slotKeys is what pages need of signing.Signing.
+type slotKeys interface {
+	Keys(slot string) []signing.Key
+	Warnings(cluster.SigningClient) []string
 }
 
-// A signingRow is one program.
-type signingRow struct {
+// A clientView is one signing client.
+type clientView struct {
 	cluster.SigningClient
-	cluster.Signed          // by all nodes
-	For            []string // what the keys are for, in words
-	Expired        bool
+	Sum      cluster.Signed // of all nodes
+	For      []string       // what the keys are for, in words
+	Named    []signing.Key  // one that the slot does not have has only a label
+	Warnings []string
+	Expired  bool
+	URL      string // to which it sends requests
 }
 
-// Kinds are what the keys of a new client can be for.
-func (v signingView) Kinds() (list []choice) {
-	for _, kind := range cluster.KeyKinds() {
-		list = append(list, choice{kind, kindWords[kind], v.Add.Has("uses", kind)})
+func newClientView(c cluster.SigningClient, keys slotKeys, now time.Time) clientView {
+	v := clientView{SigningClient: c, Sum: c.Total(), Warnings: keys.Warnings(c), Expired: !now.Before(c.Until)}
+	for _, kind := range c.Uses {
+		v.For = append(v.For, purposeWords[kind])
 	}
-	return list
-}
-
-func newSigningView(s *cluster.State, now time.Time, url string) signingView {
-	v := signingView{Suspended: s.SuspendedClients(), Slots: slices.Sorted(maps.Keys(s.Slots)), URL: url + api.Prefix + api.Sign.Path}
-	v.Add = newForm("client", map[string]string{"uses": cluster.UseOther, "per_minute": strconv.Itoa(signing.DefaultPerMinute), "days": "365"})
-	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
-		c := s.SigningClients[name]
-		row := signingRow{SigningClient: c, Signed: c.Total(), Expired: !now.Before(c.Until)}
-		for _, kind := range c.Uses {
-			row.For = append(row.For, purposeWords[kind])
+	if len(c.Keys) > 0 {
+		all := keys.Keys(c.Slot)
+		for _, name := range c.Keys {
+			v.Named = append(v.Named, keyNamed(all, name))
 		}
-		v.Clients = append(v.Clients, row)
 	}
 	return v
 }
 
-func signingClientsPage(c *call) error {
-	return showSigning(c, nil, nil)
+func keyNamed(keys []signing.Key, name string) signing.Key {
+	if i := slices.IndexFunc(keys, func(k signing.Key) bool { return k.HasName(name) }); i >= 0 {
+		return keys[i]
+	}
+	return signing.Key{Held: cluster.Held{Label: name}}
 }
 
-func showSigning(c *call, f *form, made *addedClient) error {
-	v := newSigningView(c.m.State(), time.Now(), c.m.Node().WebURL())
-	v.Made = made
-	if f.Of("client") != nil {
-		v.Add = f
+// Mark is whether the client may sign. It does not say whether its slot is active.
+func (v clientView) Mark() words.Mark {
+	switch {
+	case v.Expired:
+		return words.Mark{Tone: "warn", Icon: "warn", Word: "Expired"}
+	case v.Suspended:
+		return words.Mark{Tone: "warn", Icon: "warn", Word: "Suspended"}
+	case len(v.Warnings) > 0:
+		return words.Mark{Tone: "warn", Icon: "warn", Word: "Cannot use a key"}
 	}
-	return c.show(page{Name: "signing", Title: "Signing clients", Nav: signingPath, Form: f, Data: v})
+	return words.Mark{Tone: "ok", Icon: "ok", Word: "Valid"}
 }
 
-func addSigningClient(c *call) error {
-	f := c.readForm("client")
-	n := signing.NewClient{Name: f.text("name"), Slot: f.text("slot"), Uses: f.Values["uses"], Certificate: []byte(f.text("certificate"))}
-	for line := range strings.Lines(f.Values.Get("keys")) {
-		if key := strings.TrimSpace(line); key != "" {
-			n.Keys = append(n.Keys, key)
-		}
-	}
-	for field, to := range map[string]*int{"days": &n.Days, "per_minute": &n.PerMinute} {
-		var err error
-		if *to, err = strconv.Atoi(f.text(field)); err != nil || *to < 1 {
-			f.fail(field, "Enter a number of at least 1.")
-		}
-	}
-	if len(n.Uses) == 0 {
-		f.fail("", "Select what the keys may be used for.")
-	}
-	show := func(c *call, f *form) error { return showSigning(c, f, nil) }
-	if !f.ok() {
-		return show(c, f)
-	}
-	made, err := added(c.m.Signing.Add(c.Request().Context(), c.actor, n))
+var clientColumns = []listing.Column[cluster.SigningClient]{
+	{Title: "Client", Key: "name", Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Name, b.Name) }},
+	{Title: "State"},
+	{Title: "Slot", Key: "slot", Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Slot, b.Slot) }},
+	{Title: "Keys", Class: "extra"},
+	{Title: "Valid until", Class: "extra", Key: "until", Compare: func(a, b cluster.SigningClient) int { return a.Until.Compare(b.Until) }},
+	{Title: "Signatures", Class: "num extra", Key: "signatures", Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Total().Count, b.Total().Count) }},
+}
+
+func clientsPageOf(r listing.Request, clients []cluster.SigningClient, keys slotKeys, now time.Time) page {
+	list := listing.Map(listing.New(r, clients, objectRows, clientColumns...), func(c cluster.SigningClient) clientView { return newClientView(c, keys, now) })
+	return page{Name: "signing", Title: "Signing clients", Nav: signingPath, Live: true, Data: list}
+}
+
+func signingClientsPage(c *call) error { return showSigningClients(c, nil) }
+
+func showSigningClients(c *call, f *form) error {
+	r, err := c.listing(signingPath)
 	if err != nil {
-		return c.again(f, cluster.FieldOf(err), err, show)
+		return err
 	}
-	if made.Token == "" {
-		return c.done(signingPath, fmt.Sprintf("The signing client %s has been added.", made.Name))
+	p := clientsPageOf(r, c.m.Signing.Clients(), c.m.Signing, time.Now())
+	p.Form = f
+	return c.show(p)
+}
+
+func clientPageOf(v clientView) page {
+	return page{Name: "client", Title: "Signing client " + v.Name, Nav: signingPath, Live: true, Data: v}
+}
+
+func signingClientPage(c *call) error {
+	client, err := c.m.Signing.Client(c.Param("name"))
+	if err != nil {
+		return err
 	}
-	return showSigning(c, nil, &made)
+	v := newClientView(client, c.m.Signing, time.Now())
+	v.URL = c.signURL()
+	return c.show(clientPageOf(v))
+}
+
+func (c *call) signURL() string { return c.m.Node().WebURL() + api.Prefix + api.Sign.Path }
+
+// managedClient returns the client in the path, if the person has a role for its slot.
+func (c *call) managedClient() (cluster.SigningClient, error) {
+	client, err := c.m.Signing.Client(c.Param("name"))
+	if err != nil {
+		return client, err
+	}
+	return client, c.authorize(cluster.MayManageKeys, client.Slot)
+}
+
+func revokeClientPage(c *call) error {
+	client, err := c.managedClient()
+	if err != nil {
+		return err
+	}
+	path := paths.SigningClient(client.Name)
+	return c.show(dialog{Title: "Revoke " + client.Name, Nav: signingPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
+		Text:   []string{"The program can no longer request signatures from any node. This cannot be undone."},
+		Hidden: []given{{"name", client.Name}}, Action: signingPath + "/revoke", Button: "Revoke signing client", Danger: true}.page(newForm("revoke", nil)))
 }
 
 func revokeSigningClient(c *call) error {
 	f := c.readForm("revoke")
 	name := f.text("name")
 	if err := c.m.Signing.Revoke(c.Request().Context(), c.actor, name); err != nil {
-		return c.again(f, "name", err, func(c *call, f *form) error { return showSigning(c, f, nil) })
+		return c.again(f, "", err, showSigningClients)
 	}
 	return c.done(signingPath, fmt.Sprintf("The signing client %s has been revoked on all nodes.", name))
 }
@@ -114,21 +143,7 @@ func resumeSigningClient(c *call) error {
 	f := c.readForm("resume")
 	name := f.text("name")
 	if err := c.m.Signing.Resume(c.Request().Context(), c.actor, name); err != nil {
-		return c.again(f, "", err, func(c *call, f *form) error { return showSigning(c, f, nil) })
+		return c.again(f, "", err, showSigningClients)
 	}
 	return c.done(signingPath, fmt.Sprintf("The signing client %s has been resumed.", name))
-}
-
-// An addedClient is a program that was registered, with its access token if it has one.
-type addedClient struct {
-	signing.Added
-	Waits string // for whose approval; until then the token cannot be used
-}
-
-// added answers with a program, also with one that waits for an approval: its token is shown now or never.
-func added(a signing.Added, err error) (addedClient, error) {
-	if a.Token != "" && httperr.Approval(err) != "" {
-		return addedClient{a, words.Sentence(httperr.Classify(err).Message)}, nil
-	}
-	return addedClient{Added: a}, err
 }

@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -69,14 +70,18 @@ func showTokenForm(c *call, f *form) error {
 		Form: f, Data: newTokenFormView(s, s.Accounts[c.actor.Name])})
 }
 
-// createdTokenView is the only place where the secret of a token is shown.
-type createdTokenView struct {
-	tokenRow
-	Secret   string
-	URL      string // of this node
-	OwnerCA  bool   // the certificate at URL is issued under the cluster's owner certificate
-	Approval string // the request that the token waits for
-	Waits    string // for whom, in words
+// createdTokenPage is the only place where the secret of a token is shown. ownerCA is as in ownerIssuesURL.
+func createdTokenPage(t tokenRow, secret, url string, ownerCA bool, err error) page {
+	v := secretView{Text: "Save the token as " + t.Name + ".token, readable only by you. It is not stored.", Links: []crumb{{"Back to your account", "/account#tokens"}},
+		Facts: []secretFact{{"Token", secret, "code"}, {"ID in the audit log", t.ID, "copy"}, {"Roles", words.And(t.RoleWords), ""}, {"Valid until", t.Expires.UTC().Format(time.DateOnly), ""}}}
+	ca, cacert, try := "", "", "Try it. If the machine does not trust the CA of this console’s certificate, add --ca-file or --cacert:"
+	if ownerCA {
+		ca, cacert, try = " --ca-file owner.pem", " --cacert owner.pem", "Download owner.pem to the same folder, and try it:"
+		v.Links = append([]crumb{{"Download owner.pem", "/identity/owner.pem"}}, v.Links...)
+	}
+	v.Commands = []given{{try, fmt.Sprintf("keyferry --url %s --token-file %s.token%s status", url, t.Name, ca)},
+		{"With curl:", fmt.Sprintf("sed 's/^/Authorization: Bearer /' %s.token |\n  curl -H @-%s %s/api/v1/status", t.Name, cacert, url)}}
+	return v.page("API token "+t.Name, "/account", err)
 }
 
 func createToken(c *call) error {
@@ -99,11 +104,7 @@ func createToken(c *call) error {
 	if secret == "" {
 		return c.again(f, cluster.FieldOf(err), err, showTokenForm)
 	}
-	v := createdTokenView{tokenRow: newTokenRow(token), Secret: secret, URL: c.srv.node.WebURL(), OwnerCA: c.ownerIssuesURL(), Approval: httperr.Approval(err)}
-	if v.Approval != "" {
-		v.Waits = words.Sentence(httperr.Classify(err).Message)
-	}
-	return c.show(page{Name: "token", Title: "API token " + token.Name, Nav: "/account", Data: v})
+	return c.show(createdTokenPage(newTokenRow(token), secret, c.srv.node.WebURL(), c.ownerIssuesURL(), err))
 }
 
 // tokenQuery returns the query that fills in the form again. It has only the form's own fields, and no pasted secret.

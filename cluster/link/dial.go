@@ -4,11 +4,14 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
+	"syscall"
 )
 
 // DialError says that no connection to a node came about, so nothing was sent to it.
@@ -21,11 +24,30 @@ type DialError struct {
 func (e *DialError) Error() string {
 	switch {
 	case e.Node == "":
-		return fmt.Sprintf("the node at %s cannot be reached: %v", e.Address, e.Err)
+		return fmt.Sprintf("the node at %s cannot be reached: %s", e.Address, e.cause())
 	case e.Address == "":
 		return fmt.Sprintf("node %q cannot be reached: %v", e.Node, e.Err)
 	}
-	return fmt.Sprintf("node %q cannot be reached at %s: %v", e.Node, e.Address, e.Err)
+	return fmt.Sprintf("node %q cannot be reached at %s: %s", e.Node, e.Address, e.cause())
+}
+
+// cause says what the errors of the network mean.
+func (e *DialError) cause() string {
+	_, unresolved := errors.AsType[*net.DNSError](e.Err)
+	timeout, _ := errors.AsType[net.Error](e.Err)
+	switch {
+	case unresolved:
+		return "the host name cannot be resolved"
+	case errors.Is(e.Err, syscall.ECONNREFUSED):
+		return "the connection is refused, so Keyferry is probably not running there"
+	case errors.Is(e.Err, syscall.EHOSTUNREACH), errors.Is(e.Err, syscall.ENETUNREACH):
+		return "the network has no route to it"
+	case errors.Is(e.Err, io.EOF), errors.Is(e.Err, syscall.ECONNRESET):
+		return "it has closed the connection"
+	case timeout != nil && timeout.Timeout():
+		return "it does not answer in time"
+	}
+	return fmt.Sprint(e.Err)
 }
 
 func (e *DialError) Unwrap() error { return e.Err }

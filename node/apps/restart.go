@@ -57,8 +57,8 @@ func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) er
 	case cluster.RestartCommand:
 		return a.runCommand(ctx, app)
 	case cluster.RestartSystemd:
-		if !slices.Contains(a.targets().Units, app.Restart.Target) {
-			return fmt.Errorf("node %s may not restart unit %s: root has to add it to restart_units in the configuration there", a.h.Name(), app.Restart.Target)
+		if err := a.CheckRestart(app); err != nil {
+			return err
 		}
 		return restartUnit(ctx, app.Restart.Target)
 	case cluster.RestartKubernetes:
@@ -69,24 +69,45 @@ func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) er
 	return fmt.Errorf("unknown way to restart an application: %q", app.Restart.Kind)
 }
 
-// runCommand runs a file that root has put into the node's restart directory. A browser never says what is
+// CheckRestart returns why this node cannot restart an application, as far as its configuration and files tell.
+func (a *Apps) CheckRestart(app cluster.App) (err error) {
+	switch target := app.Restart.Target; app.Restart.Kind {
+	case cluster.RestartCommand:
+		_, err = a.command(target)
+	case cluster.RestartSystemd:
+		if !slices.Contains(a.targets().Units, target) {
+			err = fmt.Errorf("node %s may not restart unit %s: root has to add it to restart_units in the configuration there", a.h.Name(), target)
+		}
+	case cluster.RestartKubernetes:
+		_, err = a.workload(target)
+	case cluster.RestartWebhook:
+		_, err = a.webhook(target)
+	}
+	return err
+}
+
+// command returns the path of a file that root has put into the node's restart directory. A browser never says what is
 // executed: it names one of these files.
-func (a *Apps) runCommand(ctx context.Context, app cluster.App) error {
+func (a *Apps) command(name string) (string, error) {
 	dir := a.targets().RestartDir
 	if dir == "" {
-		return fmt.Errorf("the configuration of node %s has no restart directory (restart_dir)", a.h.Name())
+		return "", fmt.Errorf("the configuration of node %s has no restart directory (restart_dir)", a.h.Name())
 	}
 	if err := codefiles.SafeWay(dir); err != nil {
-		return fmt.Errorf("restart commands are not run from the directory %s: %w", dir, err)
+		return "", fmt.Errorf("restart commands are not run from the directory %s: %w", dir, err)
 	}
-	path := filepath.Join(dir, filepath.Base(app.Restart.Target))
-	if err := CheckCommand(path); err != nil {
+	path := filepath.Join(dir, filepath.Base(name))
+	return path, CheckCommand(path)
+}
+
+func (a *Apps) runCommand(ctx context.Context, app cluster.App) error {
+	path, err := a.command(app.Restart.Target)
+	if err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, path)
 	var lines []byte
 	if app.Delivery.Kind == cluster.DeliverStdin {
-		var err error
 		if lines, err = a.lines(app); err != nil {
 			return err
 		}

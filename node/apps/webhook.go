@@ -29,15 +29,22 @@ type webhookCall struct {
 	Reason      string    `json:"reason"`
 }
 
-// callWebhook asks another program to restart an application.
-func (a *Apps) callWebhook(ctx context.Context, app cluster.App, reason string) error {
-	name := app.Restart.Target
+func (a *Apps) webhook(name string) (WebhookConfig, error) {
 	list := a.targets().Webhooks
 	i := slices.IndexFunc(list, func(w WebhookConfig) bool { return w.Name == name })
 	if i < 0 {
-		return fmt.Errorf("the configuration of node %s has no [[webhook]] %q", a.h.Name(), name)
+		return WebhookConfig{}, fmt.Errorf("the configuration of node %s has no [[webhook]] %q", a.h.Name(), name)
 	}
-	cfg := list[i]
+	return list[i], nil
+}
+
+// callWebhook asks another program to restart an application.
+func (a *Apps) callWebhook(ctx context.Context, app cluster.App, reason string) error {
+	name := app.Restart.Target
+	cfg, err := a.webhook(name)
+	if err != nil {
+		return err
+	}
 	client, err := outward.Client(cfg.CAFile)
 	if err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)

@@ -50,6 +50,8 @@ func Receipt(id, nodeName string) string {
 
 func Application(name string) string { return "/applications/" + url.PathEscape(name) }
 
+func SigningClient(name string) string { return "/signing-clients/" + url.PathEscape(name) }
+
 // Module is the page of a PKCS#11 module that people have registered.
 func Module(name string) string { return "/hsm/modules/" + url.PathEscape(name) }
 
@@ -103,6 +105,7 @@ var Functions = template.FuncMap{
 	"packagePath":     Package,
 	"jobPath":         Job,
 	"applicationPath": Application,
+	"clientPath":      SigningClient,
 	"keyPath":         Key,
 	"receiptPath":     Receipt,
 	"drillPath":       Drill,

@@ -1,0 +1,184 @@
+package webconf
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node/signing"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/words"
+)
+
+// A clientFormView is the form that adds or changes a signing client.
+type clientFormView struct {
+	Client *cluster.SigningClient // nil: a new one
+	Slots  []clientSlot           // that the person manages
+	Kinds  []choice
+	More   bool // keys can be typed, because a slot has more than are offered
+}
+
+// A clientSlot is a slot with the keys that can be selected in it.
+type clientSlot struct {
+	Label string
+	Keys  []choice
+}
+
+func clientFormOf(client *cluster.SigningClient, slots []string, keys slotKeys, f *form) page {
+	v := clientFormView{Client: client, More: f.text("keys") != ""}
+	for _, label := range slots {
+		all, named := keys.Keys(label), f.Values["keys-"+label]
+		slot := clientSlot{Label: label}
+		for _, name := range named {
+			slot.Keys = append(slot.Keys, choice{name, clientKeyWords(keyNamed(all, name)), true})
+		}
+		all = slices.DeleteFunc(all, func(k signing.Key) bool {
+			return k.Purpose == cluster.UseEscrow || slices.ContainsFunc(named, k.HasName)
+		})
+		for _, k := range all[:min(len(all), offeredKeys)] {
+			slot.Keys = append(slot.Keys, choice{k.Fingerprint, clientKeyWords(k), false})
+		}
+		v.Slots, v.More = append(v.Slots, slot), v.More || len(all) > offeredKeys
+	}
+	for _, kind := range cluster.KeyKinds() {
+		v.Kinds = append(v.Kinds, choice{kind, kindWords[kind], f.Has("uses", kind)})
+	}
+	p := page{Name: "clientform", Title: "Add signing client", Nav: signingPath, Form: f, Data: v}
+	if client != nil {
+		p.Title, p.Crumbs = "Edit "+client.Name, []crumb{{client.Name, paths.SigningClient(client.Name)}}
+	}
+	return p
+}
+
+func clientKeyWords(k signing.Key) string {
+	if k.Fingerprint == "" {
+		return k.Label + " (not in this slot)"
+	}
+	return fmt.Sprintf("%s (%s, for %s)", cmp.Or(k.Label, "ID "+k.ID), k.Type, purposeWords[k.Purpose])
+}
+
+func showClientForm(c *call, client *cluster.SigningClient, f *form) error {
+	slots := slices.DeleteFunc(slices.Sorted(maps.Keys(c.m.State().Slots)), func(label string) bool { return !c.may(cluster.MayManageKeys, label) })
+	if len(slots) == 1 && f.Value("slot") == "" {
+		f.Values.Set("slot", slots[0])
+	}
+	return c.show(clientFormOf(client, slots, c.m.Signing, f))
+}
+
+func newClientPage(c *call) error {
+	return showClientForm(c, nil, newForm("client", map[string]string{"slot": c.QueryParam("slot"), "per_minute": strconv.Itoa(signing.DefaultPerMinute), "days": "365"}))
+}
+
+// clientValues fills the form with what a client is.
+func clientValues(c cluster.SigningClient) *form {
+	f := newForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": versionText(c.Version)})
+	f.Values["uses"], f.Values["keys-"+c.Slot] = c.Uses, c.Keys
+	return f
+}
+
+func editClientPage(c *call) error {
+	client, err := c.managedClient()
+	if err != nil {
+		return err
+	}
+	return showClientForm(c, &client, clientValues(client))
+}
+
+// readClient reads the fields that a new and a changed client share. Without a purpose, a client gets those of its keys.
+func readClient(f *form, keys slotKeys) signing.NewClient {
+	n := signing.NewClient{Slot: f.text("slot"), Uses: f.Values["uses"]}
+	if n.Slot == "" {
+		f.fail("", "Select a slot.")
+	}
+	n.Keys = slices.Clone(f.Values["keys-"+n.Slot])
+	for line := range strings.Lines(f.Values.Get("keys")) {
+		if key := strings.TrimSpace(line); key != "" {
+			n.Keys = append(n.Keys, key)
+		}
+	}
+	if len(n.Uses) == 0 {
+		for _, k := range keys.Keys(n.Slot) {
+			if slices.ContainsFunc(n.Keys, k.HasName) && slices.Contains(cluster.KeyKinds(), k.Purpose) && !slices.Contains(n.Uses, k.Purpose) {
+				n.Uses = append(n.Uses, k.Purpose)
+			}
+		}
+	}
+	if len(n.Uses)+len(n.Keys) == 0 {
+		f.fail("", "Select keys, or the purposes for which all keys of the slot may be used.")
+	}
+	n.PerMinute = positive(f, "per_minute")
+	if f.text("days") != "" {
+		n.Days = positive(f, "days")
+	}
+	return n
+}
+
+func positive(f *form, field string) int {
+	n, err := strconv.Atoi(f.text(field))
+	if err != nil || n < 1 {
+		f.fail(field, "Enter a number of at least 1.")
+	}
+	return n
+}
+
+func addSigningClient(c *call) error {
+	f := c.readForm("client")
+	n := readClient(f, c.m.Signing)
+	n.Name, n.Certificate = f.text("name"), []byte(f.text("certificate"))
+	show := func(c *call, f *form) error { return showClientForm(c, nil, f) }
+	if !f.ok() {
+		return show(c, f)
+	}
+	made, err := c.m.Signing.Add(c.Request().Context(), c.actor, n)
+	switch {
+	case made.Token != "" && (err == nil || httperr.Approval(err) != ""): // it is shown now or never
+		return c.show(clientTokenPage(made, c.signURL(), c.m.Signing.Warnings(made.SigningClient), err))
+	case err != nil:
+		return c.again(f, cluster.FieldOf(err), err, show)
+	}
+	return c.done(paths.SigningClient(made.Name), fmt.Sprintf("The signing client %s has been added.", made.Name))
+}
+
+func clientTokenPage(made signing.Added, url string, warnings []string, err error) page {
+	v := secretView{Text: "Copy the token to the program now. It is not stored.", Facts: []secretFact{{"Access token", made.Token, "code"}, {"Address", url, "copy"}},
+		Links: []crumb{{"Back to signing clients", signingPath}}}
+	for _, w := range warnings {
+		v.Notes = append(v.Notes, words.Sentence(w)+" You can edit the client and keep this token.")
+	}
+	return v.page("Access token of "+made.Name, signingPath, err)
+}
+
+func changeSigningClient(c *call) error {
+	client, err := c.m.Signing.Client(c.Param("name"))
+	if err != nil {
+		return err
+	}
+	f := c.readForm("client")
+	version, err := f.version("version")
+	if err != nil {
+		return err
+	}
+	show := func(c *call, f *form) error { return showClientForm(c, &client, f) }
+	n := readClient(f, c.m.Signing)
+	if !f.ok() {
+		return show(c, f)
+	}
+	err = c.m.Signing.Change(c.Request().Context(), c.actor, client.Name,
+		signing.ClientChange{Slot: n.Slot, Keys: &n.Keys, Uses: n.Uses, Days: n.Days, PerMinute: n.PerMinute, Version: version})
+	switch {
+	case f.outdated(err):
+		if client, err = c.m.Signing.Client(client.Name); err != nil {
+			return err
+		}
+		f.Values = clientValues(client).Values
+		return show(c, f)
+	case err != nil:
+		return c.again(f, cluster.FieldOf(err), err, show)
+	}
+	return c.done(paths.SigningClient(client.Name), fmt.Sprintf("The signing client %s has been saved. The program needs no change.", client.Name))
+}
