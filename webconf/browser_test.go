@@ -324,14 +324,14 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 			return evaluate[bool](c, `document.querySelector(".matrix").innerText.includes("made-while-looking")`)
 		})
 	}})
-	list = append(list, seen{"identity-open", nodes[0].site.URL + "/identity", func(c *chromium) {
-		c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("steps").open = document.getElementById("renew").open = true`), chromedp.WaitVisible(chromedp.ID("renew-certificate")))
+	list = append(list, seen{"identity-renew", nodes[0].site.URL + "/identity/renew", func(c *chromium) {
+		c.do(chromedp.Evaluate[chromedp.Void](`document.querySelector("main details").open = true`), chromedp.WaitVisible(chromedp.ID("renew-certificate")))
 	}})
 	list = append(list, at(nodes[0], "slot-rotation", "/slots/IssuingCA-G2/rotate"), at(nodes[0], "slot-token", "/slots/IssuingCA-G2/token"))
 	return append(list, seen{"code-wrong", nodes[0].site.URL + "/slots/ManagementCA/code", func(c *chromium) {
 		c.do(chromedp.SendKeys(chromedp.ID("code-old"), "not the code"), chromedp.SendKeys(chromedp.ID("code-new"), "another code"), chromedp.SendKeys(chromedp.ID("code-again"), "another one"),
 			chromedp.Submit(chromedp.ID("code-old")), chromedp.WaitVisible(chromedp.CSS(".errors")))
-	}}, seen{"invitation", nodes[0].site.URL + "/cluster", func(c *chromium) {
+	}}, seen{"invitation", nodes[0].site.URL + "/cluster/invitations", func(c *chromium) {
 		c.do(chromedp.SendKeys(chromedp.ID("invite-node"), "node4"), chromedp.Submit(chromedp.ID("invite-node")), chromedp.WaitVisible(chromedp.CSS("code.code")))
 	}}, seen{"login", nodes[1].site.URL + "/login", func(c *chromium) {
 		if evaluate[bool](c, `document.getElementById("login-name") == null`) {

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -66,20 +67,17 @@ func identityPages(v *situation.Situation, text string) []page {
 	none := func(int, int) (coverage.TrustEdge, bool) { return coverage.TrustEdge{}, true }
 	var list []page
 	for _, gap := range []func(int, int) (coverage.TrustEdge, bool){full, some, none} {
-		data := newIdentityView(v.Node, identitiesOf(v, text, gap))
-		for _, f := range []*form{newForm("trust", nil), failed("trust", text), failed("renew", text)} {
-			f.fail(map[string]string{"trust": "trusting", "renew": "certificate"}[f.Name], "%s", text)
-			list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Form: f, Data: data})
-		}
+		data := newIdentityView(v.Node, identitiesOf(v, text, gap), listing.Request{})
+		list = append(list, page{Name: "identity", Title: "Trust", Nav: "/identity", Data: data})
 	}
 	for _, serves := range []bool{true, false} {
-		data := newIdentityView(v.Node, identitiesOf(v, text, full))
+		data := newIdentityView(v.Node, identitiesOf(v, text, full), listing.Request{})
 		data.Serves, data.Console = serves, webcert.Status{File: text, Refused: &webcert.Error{Cause: text, Remedy: text},
 			Certificate: &webcert.Certificate{Names: []string{text, "*.pki.example"}, Issuer: text, Fingerprint: "AA:BB", Expires: v.Now.Add(time.Hour)}}
 		list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: data})
 	}
 	many := plainSituation(mostMatrix+1, 0, 0)
-	list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: newIdentityView(v.Node, identitiesOf(many, text, some))})
+	list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: newIdentityView(v.Node, identitiesOf(many, text, some), listing.Request{})})
 	s := coverage.Severed{Trusting: "node2", Trusted: "node1", Edge: coverage.TrustEdge{Since: v.Now, By: "account/" + text}, Mutual: true, Lacks: 3, Only: 1, Got: 7,
 		Slots:    []coverage.SeveredSlot{{Slot: text, Lacks: 3, Only: 1, Got: 7, Ways: []string{"node3"}}, {Slot: "other"}},
 		Packages: []coverage.SeveredPackage{{ID: fmt.Sprintf("%032x", 1), SHA256: fmt.Sprintf("%064x", 1), Slot: text, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}}}

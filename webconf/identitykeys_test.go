@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -44,7 +45,7 @@ func keysPages(v *situation.Situation, text string) (list []page) {
 	}
 	ids.Awaited = v.Names()
 	show(newForm("node", nil))
-	list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: newIdentityView(v.Node, ids)})
+	list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: newIdentityView(v.Node, ids, listing.Request{})})
 	return list
 }
 

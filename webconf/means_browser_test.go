@@ -53,7 +53,7 @@ func TestLoginPagesInABrowser(t *testing.T) {
 	}
 	enrol := func(c *chromium) {
 		a.unhurried()
-		c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("add-totp").open = true`), chromedp.SendKeys(chromedp.ID("totp-password"), testPassword),
+		c.do(chromedp.Click(chromedp.CSS(`a[href="/account/totp"]`)), chromedp.WaitVisible(chromedp.ID("totp-password")), chromedp.SendKeys(chromedp.ID("totp-password"), testPassword),
 			chromedp.Submit(chromedp.ID("totp-password")), chromedp.WaitVisible(chromedp.CSS("svg.qr")))
 	}
 	secret := ""

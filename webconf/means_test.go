@@ -29,8 +29,8 @@ func meansOf(v *situation.Situation, text string, own bool) meansView {
 func meansPages(v *situation.Situation, text string) []page {
 	bare := newMeansView(cluster.Account{Name: "bob"}, v.Now)
 	bare.Own, bare.Base, bare.PasskeyProblem = true, "/account", text
-	account := func(f *form, m meansView) page {
-		return page{Name: "account", Title: "Account", Nav: "/account", Form: f, Data: accountView{cluster.Account{Name: m.Name}, nil, "15 min", "8 h", m, newCustodianView(v.State, m.Name)}}
+	account := func(m meansView) page {
+		return page{Name: "account", Title: "Account", Nav: "/account", Data: accountView{cluster.Account{Name: m.Name, FullName: text}, []string{text}, "15 min", "8 h", m, newCustodianView(v.State, m.Name)}}
 	}
 	theirs := meansOf(v, text, false)
 	theirs.Base = "/people/alice/login"
@@ -38,17 +38,12 @@ func meansPages(v *situation.Situation, text string) []page {
 	bareTheirs.Own = false
 	matrix := [][]bool{{true, false}, {false, true}}
 	list := []page{
-		account(nil, bare), account(failed("totp", text), bare), account(failed("passkeys", text), meansOf(v, text, true)), account(failed("certificates", text), bare),
+		account(bare), account(meansOf(v, text, true)), certificateDialog("/account", "/account").page(failed("certificates", text)),
+		passphraseDialog("alice", true, true).page(failed("custodian", text)),
 		{Name: "means", Title: "Login and sessions of alice", Nav: "/people", Data: theirs}, {Name: "means", Title: "Login and sessions of bob", Nav: "/people", Data: bareTheirs},
-		{Name: "means", Title: "Login and sessions of alice", Nav: "/people", Form: failed("certificates", text), Data: theirs},
 		{Name: "totp", Title: "Set up", Nav: "/account", Form: newForm("first", nil), Data: enrolView{drawQR(matrix), "AAAA BBBB", "otpauth://totp/" + text}},
 		{Name: "totp", Title: "Set up", Nav: "/account", Form: failed("first", text), Data: enrolView{drawQR(matrix), text, text}},
 		{Name: "passkey", Title: "Add a passkey", Nav: "/account", Script: passkeyScript, Data: passkeyView{Act: "create", Options: `{"a":"b"}`, Action: "/account/passkeys/finish", Name: text, Button: "Create passkey", Other: "/account"}},
-	}
-	for _, factor := range []string{cluster.FactorTOTP, cluster.FactorPasskey} {
-		for _, own := range []bool{true, false} {
-			list = append(list, page{Name: "factor", Title: "Remove", Nav: "/account", Form: failed("remove", text), Data: removeView{Name: "alice", Factor: factor, Base: "/account", Action: "/account/remove/x/y", Own: own, Pattern: "alice"}})
-		}
 	}
 	return list
 }

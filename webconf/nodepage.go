@@ -19,9 +19,9 @@ type nodeView struct {
 	Reported time.Time // when the node last reported its modules; zero: never
 	Modules  []nodeModule
 	Apps     []nodeApp
-	Base     string // before the paths of the pages that the node itself shows
-	Alerts   []situation.Problem
-	Alone    bool // it is the only node
+	Base     string      // before the paths of the pages that the node itself shows
+	Alerts   []alertView // in which it has a part
+	Alone    bool        // it is the only node
 
 	Fingerprint string // of its TLS certificate; known only for this node
 }
@@ -70,7 +70,13 @@ func nodePage(c *call) error {
 // newNodeView shows the state of modules only if the report is current, and that of applications only if the node is online.
 func newNodeView(s *situation.Situation, name string, report hsms.Report, current bool) nodeView {
 	v := nodeView{nodeRow: newNodeRow(s, s.State.Nodes[name]), Reported: report.Time, Base: s.PageOn(name, ""), Alone: len(s.State.Nodes) == 1}
-	v.Alerts = slices.DeleteFunc(situation.Separate(s.Problems()), func(p situation.Problem) bool { return p.Node != name || p.Severity == situation.Info })
+	alerts := s.Alerts()
+	v.Health = s.NodeMarks(alerts)[name]
+	for _, a := range counted(alerts) {
+		if slices.ContainsFunc(situation.Separate(a.Problems()), func(p situation.Problem) bool { return p.Node == name }) {
+			v.Alerts = append(v.Alerts, newAlertView(a))
+		}
+	}
 	if uptime, ok := v.Seen.Uptime(); ok {
 		v.Started = v.Seen.Last.Add(-uptime)
 	}

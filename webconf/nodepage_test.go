@@ -43,9 +43,9 @@ func TestNodePage(t *testing.T) {
 		current     bool
 		want, never []string
 	}{
-		"online": {func(*acts.Seen) {}, full, true, []string{"3 days, since", "Running", "/usr/lib/luna.so", "7.4", "Restarted", `href="/on/node2/applications/ejbca"`}, []string{"Not known", "elsewhere", "/restart\"><button"}},
+		"online": {func(*acts.Seen) {}, full, true, []string{"3 days, since", "Running", "/usr/lib/luna.so", "7.4", "Restarted", `action="/on/node2/applications/ejbca/restart"`, `href="/on/node2/hsm"`}, []string{"Not known", "elsewhere"}},
 		"offline": {func(s *acts.Seen) { s.Answers = false }, full, false, []string{"current state of node2 is not known", "(last reported)", "/usr/lib/luna.so"},
-			[]string{"3 days", "Running", "Restarted", "Open on node2"}},
+			[]string{"3 days", "Running", "Restarted", "/on/node2/applications", "/on/node2/hsm"}},
 		"older":              {func(s *acts.Seen) { s.Health.Uptime = 0 }, hsms.HSM{Module: "luna", Up: true}, true, []string{"this version does not report it", "not reported", "Running"}, []string{", since"}},
 		"no current report":  {func(*acts.Seen) {}, full, false, []string{"Not known"}, []string{"Running"}},
 		"down after reports": {func(s *acts.Seen) { s.Health.Modules = []string{"luna"} }, full, true, []string{"Not running"}, []string{"Running"}},

@@ -41,11 +41,14 @@ type nodeRow struct {
 	Ends     time.Time // of the identity certificate
 	Active   int
 	Slots    int
-	Older    bool   // its program is older than that of other nodes
-	HasOwner bool   // the owner key is on its admin token
-	Entry    string // how far it is, where it is no full member yet
-	Troubled bool   // it is online, and has an alert
+	Older    bool       // its program is older than that of other nodes
+	HasOwner bool       // the owner key is on its admin token
+	Entry    string     // how far it is, where it is no full member yet
+	Health   words.Mark // as in the header
 }
+
+// Troubled reports whether the node is online and not known to be healthy.
+func (r nodeRow) Troubled() bool { return r.Seen.Answers && r.Health.Tone != "ok" }
 
 // Votes reports whether the node has a vote.
 func (r nodeRow) Votes() bool { return r.Role == "Leader" || r.Role == "Voter" }
@@ -82,10 +85,10 @@ func showCluster(c *call, f *form) error {
 func newClusterView(s *situation.Situation, r listing.Request) clusterView {
 	v := clusterView{Quorum: s.Status.Quorum, Votes: s.Votes(), Older: s.State.Older(), Stolen: len(s.State.Stolen) > 0}
 	var rows []nodeRow
-	troubled := situation.Troubled(s.Problems())
+	marks := s.NodeMarks(s.Alerts())
 	for _, name := range s.Names() {
 		row := newNodeRow(s, s.State.Nodes[name])
-		row.Troubled = row.Seen.Answers && (troubled[name] || s.HealthMark(name).Tone != "ok")
+		row.Health = marks[name]
 		rows = append(rows, row)
 	}
 	v.Nodes = listing.New(r, rows, objectRows, nodeColumns...)

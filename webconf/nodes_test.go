@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -114,24 +115,22 @@ func TestEnteringNodes(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for _, c := range []struct {
-		status   cluster.NodeStatus
-		ago      time.Duration
-		want     string
-		entering bool
+		status cluster.NodeStatus
+		ago    time.Duration
+		want   string
 	}{
-		{cluster.Initializing, time.Second, "should report within a few seconds", true},
-		{cluster.Connecting, time.Minute, "is loading the data of the cluster", true},
-		{cluster.Initializing, time.Hour, "join again there with the same code", false},
-		{cluster.Connecting, 11 * time.Minute, "Otherwise remove the node here", false},
-		{cluster.Connected, time.Second, "", false},
+		{cluster.Initializing, time.Second, "should report within a few seconds"},
+		{cluster.Connecting, time.Minute, "is loading the data of the cluster"},
+		{cluster.Initializing, time.Hour, "join again there with the same invitation code"},
+		{cluster.Connecting, 11 * time.Minute, "Otherwise remove the node here"},
+		{cluster.Connected, time.Second, ""},
 	} {
 		v := plainSituation(2, 0, 0)
 		n := v.State.Nodes["node2"]
 		n.Status, n.Joined = c.status, now.Add(-c.ago)
 		v.State.Nodes["node2"], v.Now = n, now
-		view := newClusterView(v)
-		if got := view.Nodes[1].Entry; (len(view.Entering) == 1) != c.entering || !strings.Contains(got, c.want) || (c.want == "") != (got == "") {
-			t.Errorf("%s for %s: %q, entering %v", c.status, c.ago, got, view.Entering)
+		if got := newClusterView(v, listing.Request{}).Nodes.Rows[1].Entry; !strings.Contains(got, c.want) || (c.want == "") != (got == "") {
+			t.Errorf("%s for %s: %q", c.status, c.ago, got)
 		}
 	}
 	a := newCluster(t, 1)[0]
@@ -163,16 +162,11 @@ func TestEnteringNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := b.get("/cluster")
-	r.wants(t, http.StatusOK, "node2 is joining the cluster", "Initializing")
-	if !strings.Contains(r.body, `http-equiv="refresh"`) || strings.Contains(r.body, `id="invite-node"`) {
-		t.Error("the page does not look again, or would empty a field")
+	r.wants(t, http.StatusOK, "should report within a few seconds", "Initializing")
+	if !strings.Contains(r.body, "data-poll") {
+		t.Error("the page does not update itself")
 	}
-	r = b.get("/cluster?still=1")
-	r.wants(t, http.StatusOK, "Refresh automatically", "Add a node")
-	if strings.Contains(r.body, `http-equiv="refresh"`) {
-		t.Error("the page looks again where somebody may be typing")
-	}
-	if r := b.post("/cluster/invitations", "node", "node3", "hours", "1"); strings.Contains(r.body, `http-equiv="refresh"`) {
-		t.Error("the page that shows a code goes away by itself")
+	if r := b.post("/cluster/invitations", "node", "node3", "hours", "1"); strings.Contains(r.body, "data-poll") || !strings.Contains(r.body, consoleScript) {
+		t.Error("the page that shows a code goes away by itself, or has no copy buttons")
 	}
 }

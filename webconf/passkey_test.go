@@ -39,7 +39,7 @@ func TestPasskeyInABrowser(t *testing.T) {
 	c.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(site+"/account"), chromedp.WaitVisible(chromedp.ID("login-name")),
 		chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
 		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.ID("factors")))
-	c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("add-passkey").open = true`),
+	c.do(chromedp.Click(chromedp.CSS(`a[href="/account/passkeys"]`)), chromedp.WaitVisible(chromedp.ID("passkeys-name")),
 		chromedp.SendKeys(chromedp.ID("passkeys-name"), "blue key"), chromedp.SendKeys(chromedp.ID("passkeys-password"), testPassword),
 		chromedp.Submit(chromedp.ID("passkeys-name")), chromedp.WaitVisible(chromedp.CSS("form[data-ceremony] button:enabled")))
 	c.accessible("add a passkey")

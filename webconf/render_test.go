@@ -4,23 +4,19 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/auditlog"
 	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/internal/overview"
 	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
-	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -98,14 +94,6 @@ func plainPages(v *situation.Situation, text string) []page {
 	list := []page{
 		{Name: "overview", Title: "Overview", Nav: "/", Data: newOverviewView(v, v.Alerts())},
 		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: newAlertsView(v, v.Alerts())},
-		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditlog.Filter{}, 0, coveringOf(nil))},
-		{Name: "audit", Title: "Audit log", Nav: "/audit", Data: newAuditView(v, auditlog.Filter{Result: "failed", Text: text, Who: text, Since: v.Now, Alerts: true}, 1000, coveringOf(errors.New(text)))},
-		{Name: "applications", Title: "Applications", Nav: "/applications", Data: newApplicationsView(v)},
-		{Name: "application", Title: "New", Nav: "/applications", Form: newForm("app", nil), Data: newApplicationView(v, nil, newForm("app", nil))},
-		{Name: "application", Title: "New", Nav: "/applications", Form: failed("app", text), Data: newApplicationView(v, nil, failed("app", text))},
-		{Name: "account", Title: "Account", Nav: "/account", Form: failed("password", text), Data: accountView{cluster.Account{Name: "alice", FullName: text, MustChange: true, By: "console/" + text}, []string{text}, "15 min", "8 h", meansOf(v, text, true), newCustodianView(v.State, "alice")}},
-		{Name: "account", Title: "Account", Nav: "/account", Form: failed("custodian", text), Data: accountView{cluster.Account{Name: "nobody", By: "console/" + text}, []string{text}, "15 min", "8 h", meansOf(v, text, true), newCustodianView(v.State, "nobody")}},
-		{Name: "account", Title: "Account", Nav: "/account", Form: newForm("password", nil), Data: accountView{cluster.Account{Name: "alice", By: "console/" + text}, []string{text}, "15 min", "8 h", meansOf(v, text, true), newCustodianView(v.State, "alice")}},
 		{Name: "error", Title: text, Data: errorView{500, text}},
 	}
 	for _, l := range []coverage.Losses{{Node: "node2", Member: true, Owner: true, Alone: 1, Keys: 2, Apps: []string{text}, Slots: []coverage.LossesSlot{{Slot: text, Keys: 1, Alone: 1, Shared: true}, {Slot: "b", Others: []string{"node1", text}}}},
@@ -118,23 +106,8 @@ func plainPages(v *situation.Situation, text string) []page {
 	list = append(list, destroyPages(v, text)...)
 	list = append(list, conflictPages(v, text)...)
 	list = append(list, auditEntryPages(v, text)...)
-	list = append(list, peoplePages(v, text)...)
 	list = append(list, approvalPages(v, text)...)
-	for _, made := range []*node.Invitation{nil, {Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Node: "node4", Expires: v.Now, Seconds: 3600}, {Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Node: "node4", Seconds: 5400, Certified: true}} {
-		c := newClusterView(v)
-		c.Invitation, c.Fingerprint = made, "AA:BB:CC"
-		c.Entering, c.Watching = []string{text}, made == nil
-		list = append(list, page{Name: "cluster", Title: "Cluster", Nav: "/cluster", Form: failed("invite", text), Data: c})
-	}
-	for _, name := range slices.Sorted(maps.Keys(v.State.Apps)) {
-		a := v.State.Apps[name]
-		f := failed("remove", text)
-		data := newApplicationView(v, &a, f)
-		data.Files = []apps.CodeFile{{Slot: text, Path: text, URI: text, There: true}, {Slot: "b", URI: text, Problem: text}}
-		data.Targets = node.RestartTargets{Dir: text, Units: []string{text}, Codes: text, Kubernetes: []string{text}, Webhooks: []string{text}}
-		list = append(list, page{Name: "application", Title: name, Nav: "/applications", Form: f, Data: data})
-		break
-	}
+	list = append(list, adminPages(v, text)...)
 	list = append(list, keyListPages(v, text)...)
 	if len(v.Coverage) > 0 {
 		list = append(list, keyPages(v, text)...)
@@ -161,31 +134,6 @@ func auditEntryPages(v *situation.Situation, text string) (list []page) {
 				panic(err)
 			}
 			list = append(list, page{Name: "auditentry", Title: "Entry", Nav: "/audit", Data: data})
-		}
-	}
-	return list
-}
-
-func peoplePages(v *situation.Situation, text string) []page {
-	people := []people.Person{
-		{Name: "alice", FullName: text, Factors: []string{"totp", "passkey", "certificate"}, LockedOn: []string{text}, Roles: []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}}, Created: v.Now, By: "console/" + text, LastLogin: v.Now},
-		{Name: "otto", FullName: text, Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser, Slots: []string{text, "Slot01"}}}, Created: v.Now, By: "account/alice", MustChange: true},
-		{Name: "berta", Roles: []cluster.RoleGrant{}, Created: v.Now, By: "account/alice"},
-		{Name: "dora", Disabled: true, Created: v.Now, By: "account/alice"},
-	}
-	list := []page{
-		{Name: "people", Title: "People", Nav: "/people", Data: newPeopleView(people, "alice")},
-		{Name: "people", Title: "People", Nav: "/people", Data: newPeopleView(nil, "alice")},
-		{Name: "roles", Title: "Roles", Nav: "/people", Data: newRolesView()},
-		{Name: "person", Title: "New", Nav: "/people", Form: failed("person", text), Data: newPersonView(v, nil, "alice", failed("person", text))},
-	}
-	for i, p := range people {
-		for _, f := range []*form{nil, failed("person", text), failed("remove", text), failed("reset", text), failed("disable", text)} {
-			data := newPersonView(v, &p, "alice", f)
-			if i == 1 {
-				data.Password, data.For = "secret", p.Name
-			}
-			list = append(list, page{Name: "person", Title: "Account", Nav: "/people", Form: f, Data: data})
 		}
 	}
 	return list
@@ -218,9 +166,6 @@ func approvalPages(v *situation.Situation, text string) []page {
 	list := []page{
 		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: newApprovalsView(listing.Request{}, nil, nil, nil)},
 		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: newApprovalsView(listing.Request{}, all, overview.Waits(v, cluster.Actor{Kind: cluster.ByAccount, Name: "alice"}), policies)},
-		{Name: "policies", Title: "Policies", Nav: "/approvals", Form: newForm("policy", nil), Data: newPoliciesView(nil, newForm("policy", nil))},
-		{Name: "policies", Title: "Policies", Nav: "/approvals", Form: failed("policy", text), Data: newPoliciesView(policies, failed("policy", text))},
-		{Name: "person", Title: "Account", Nav: "/people", Data: personView{Password: "secret", For: text, Approval: "abc", Waits: text}},
 	}
 	for _, a := range all {
 		for _, f := range []*form{nil, failed("reject", text), failed("approve", text)} {

@@ -31,7 +31,7 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	c.do(chromedp.EmulateViewport(1280, 1000), chromedp.Navigate(site+"/account"), chromedp.WaitVisible(chromedp.ID("login-name")),
 		chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
 		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitVisible(chromedp.ID("factors")))
-	c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("add-passkey").open = true`),
+	c.do(chromedp.Click(chromedp.CSS(`a[href="/account/passkeys"]`)), chromedp.WaitVisible(chromedp.ID("passkeys-name")),
 		chromedp.SendKeys(chromedp.ID("passkeys-name"), "blue key"), chromedp.SendKeys(chromedp.ID("passkeys-password"), testPassword),
 		chromedp.Submit(chromedp.ID("passkeys-name")), chromedp.WaitVisible(chromedp.CSS("form[data-ceremony] button:enabled")),
 		chromedp.Click(chromedp.CSS("form[data-ceremony] button")), chromedp.WaitVisible(chromedp.CSS(".banner.ok")))

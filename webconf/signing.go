@@ -17,8 +17,8 @@ import (
 // signingPath is the page of the programs that request signatures.
 const signingPath = "/signing-clients"
 
-// slotKeys is what pages need of signing.Signing.
-type slotKeys interface {
+// clientKeys is what pages need of signing.Signing.
+type clientKeys interface {
 	Keys(slot string) []signing.Key
 	Warnings(cluster.SigningClient) []string
 }
@@ -34,7 +34,7 @@ type clientView struct {
 	URL      string // to which it sends requests
 }
 
-func newClientView(c cluster.SigningClient, keys slotKeys, now time.Time) clientView {
+func newClientView(c cluster.SigningClient, keys clientKeys, now time.Time) clientView {
 	v := clientView{SigningClient: c, Sum: c.Total(), Warnings: keys.Warnings(c), Expired: !now.Before(c.Until)}
 	for _, kind := range c.Uses {
 		v.For = append(v.For, purposeWords[kind])
@@ -77,7 +77,7 @@ var clientColumns = []listing.Column[cluster.SigningClient]{
 	{Title: "Signatures", Class: "num extra", Key: "signatures", Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Total().Count, b.Total().Count) }},
 }
 
-func clientsPageOf(r listing.Request, clients []cluster.SigningClient, keys slotKeys, now time.Time) page {
+func clientsPageOf(r listing.Request, clients []cluster.SigningClient, keys clientKeys, now time.Time) page {
 	list := listing.Map(listing.New(r, clients, objectRows, clientColumns...), func(c cluster.SigningClient) clientView { return newClientView(c, keys, now) })
 	return page{Name: "signing", Title: "Signing clients", Nav: signingPath, Live: true, Data: list}
 }

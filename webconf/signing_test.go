@@ -18,26 +18,31 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/signing/signclient"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 
+// fixedKeys stands in for the keys of every slot.
+type fixedKeys []signing.Key
+
+func (k fixedKeys) Keys(string) []signing.Key                 { return slices.Clone(k) }
+func (k fixedKeys) Warnings(c cluster.SigningClient) []string { return c.Keys }
+
 func signingPages(v *situation.Situation, text string) []page {
-	s := *v.State
-	c := cluster.SigningClient{Name: "build", Slot: text, Keys: []string{text, text}, Uses: []string{cluster.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Signed: map[string]cluster.Signed{"node1": {Count: 1200, Last: v.Now}}}
+	keys := fixedKeys{{Held: cluster.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: cluster.UseCA}, {Held: cluster.Held{Fingerprint: "02", ID: "02"}, Purpose: cluster.UseOther}}
+	c := cluster.SigningClient{Name: "build", Slot: text, Keys: []string{text, "gone"}, Uses: []string{cluster.UseOther}, Until: v.Now.Add(time.Hour), PerMinute: 600, Suspended: true,
+		Signed: map[string]cluster.Signed{"node1": {Count: 1200, Last: v.Now}}}
 	old := cluster.SigningClient{Name: "old", Slot: text, Uses: cluster.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
-	c.Suspended = true
-	s.SigningClients = map[string]cluster.SigningClient{"build": c, "old": old}
-	full := newSigningView(&s, v.Now, v.Node)
-	made := full
-	made.Made = &addedClient{signing.Added{SigningClient: c, Token: text}, text}
-	show := func(v signingView, f *form) page {
-		return page{Name: "signing", Title: "Signing clients", Nav: "/applications", Form: f, Data: v}
+	return []page{
+		clientsPageOf(listing.Request{}, []cluster.SigningClient{c, old}, keys, v.Now), clientsPageOf(listing.Request{}, nil, keys, v.Now),
+		clientPageOf(newClientView(c, keys, v.Now)), clientPageOf(newClientView(old, keys, v.Now)),
+		clientFormOf(nil, []string{text, "other"}, keys, failed("client", text)), clientFormOf(&c, []string{text}, keys, clientValues(c)), clientFormOf(nil, nil, keys, newForm("client", nil)),
+		clientTokenPage(signing.Added{SigningClient: c, Token: text}, text, []string{text}, waitsFor(text)),
 	}
-	made.Add = failed("client", text)
-	return []page{show(made, made.Add), show(full, failed("revoke", text)), show(newSigningView(v.State, v.Now, v.Node), nil)}
 }
 
 // TestSigning has curl ask the node whose slot is closed, by a token and by a client certificate, and openssl verify what it gets.
@@ -132,6 +137,7 @@ func TestSigning(t *testing.T) {
 	if keys := one.State().SigningClients["by-hand"].Keys; !slices.Equal(keys, []string{"release 2026", made.ID}) {
 		t.Errorf("keys %q", keys)
 	}
+	editSigningClient(t, one, b, made.Fingerprint)
 	b.post("/signing-clients/revoke", "name", "nobody").wants(t, http.StatusUnprocessableEntity, "There is no signing client")
 	b.follow(b.post("/signing-clients/revoke", "name", "by-hand")).wants(t, http.StatusOK, "has been revoked on all nodes")
 
@@ -167,4 +173,30 @@ func TestSigning(t *testing.T) {
 			t.Errorf("the log of %s has the token", a.Name())
 		}
 	}
+}
+
+// editSigningClient adds a client with the form's defaults for a key, and changes it.
+func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
+	const path = "/signing-clients/revoke" // a name that is also the address of a form
+	b.get("/new-signing-client").wants(t, http.StatusOK, "release 2026 (EC", "for other purposes)")
+	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity, "Select keys, or the purposes")
+	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1", "keys-code", key, "uses", "ca").wants(t, http.StatusOK, "may not use the key &#34;release 2026&#34;")
+	b.get(path).wants(t, http.StatusOK, "Cannot use a key")
+	before := a.State().SigningClients["revoke"]
+	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", versionText(before.Version)}
+	other := a.colleague(t, "tina", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"tls"}})
+	other.get(path+"/edit").wants(t, http.StatusForbidden)
+	other.post(path+"/edit", change...).wants(t, http.StatusForbidden)
+	b.follow(b.post(path+"/edit", change...)).wants(t, http.StatusOK, "has been saved", "Valid", "2 requests per minute")
+	if c := a.State().SigningClients["revoke"]; c.Token != before.Token || !c.Until.Equal(before.Until) || !slices.Equal(c.Uses, []string{cluster.UseOther}) {
+		t.Errorf("after the change: %+v", c)
+	}
+	b.post(path+"/edit", change...).wants(t, http.StatusConflict, testAccount)
+	var changed api.ChangeSigningClientResponse
+	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{cluster.UseOCSP}}, http.StatusOK, &changed)
+	if len(changed.Keys) > 0 || changed.PerMinute != 2 || changed.Token != "" || len(changed.Warnings) != 1 {
+		t.Errorf("the API answers %+v", changed)
+	}
+	b.get(path+"/revoke").wants(t, http.StatusOK, "This cannot be undone")
+	b.post("/signing-clients/revoke", "name", "revoke").wants(t, http.StatusSeeOther)
 }

@@ -29,7 +29,7 @@ type clientSlot struct {
 	Keys  []choice
 }
 
-func clientFormOf(client *cluster.SigningClient, slots []string, keys slotKeys, f *form) page {
+func clientFormOf(client *cluster.SigningClient, slots []string, keys clientKeys, f *form) page {
 	v := clientFormView{Client: client, More: f.text("keys") != ""}
 	for _, label := range slots {
 		all, named := keys.Keys(label), f.Values["keys-"+label]
@@ -90,7 +90,7 @@ func editClientPage(c *call) error {
 }
 
 // readClient reads the fields that a new and a changed client share. Without a purpose, a client gets those of its keys.
-func readClient(f *form, keys slotKeys) signing.NewClient {
+func readClient(f *form, keys clientKeys) signing.NewClient {
 	n := signing.NewClient{Slot: f.text("slot"), Uses: f.Values["uses"]}
 	if n.Slot == "" {
 		f.fail("", "Select a slot.")

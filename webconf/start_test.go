@@ -297,8 +297,6 @@ func TestStartInABrowser(t *testing.T) {
 	}
 	second, n2 := newAppliance(t, "node2")
 	enter(second, n2, "")
-	c.do(chromedp.Click(chromedp.CSS(`a[href="/join"]`)), chromedp.WaitVisible(chromedp.ID("look-address")))
-	look("start-join")
 	c.do(chromedp.SendKeys(chromedp.ID("look-address"), inv.Address), chromedp.Submit(chromedp.ID("look-address")), chromedp.WaitVisible(chromedp.ID("join-end")))
 	look("start-compare")
 	c.do(chromedp.SendKeys(chromedp.ID("join-end"), "00000000"), chromedp.SendKeys(chromedp.ID("join-code"), inv.Code), chromedp.Submit(chromedp.ID("join-end")), chromedp.WaitVisible(chromedp.CSS(".errors")))

@@ -42,8 +42,7 @@ func tokenPages(v *situation.Situation, text string) []page {
 		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: newForm("token", nil), Data: newTokenFormView(v.State, cluster.Account{})},
 		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: newForm("token", nil), Data: newTokenFormView(v.State, account)},
 		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: wrong, Data: newTokenFormView(v.State, account)},
-		{Name: "token", Title: "API token", Nav: "/account", Data: createdTokenView{tokenRow: row, Secret: "kfa_" + strings.Repeat("W", 26), URL: text, OwnerCA: true}},
-		{Name: "token", Title: "API token", Nav: "/account", Data: createdTokenView{tokenRow: row, Secret: "kfa_x", URL: text, Approval: "abc", Waits: text}},
+		createdTokenPage(row, "kfa_"+strings.Repeat("W", 26), text, true, nil), createdTokenPage(row, "kfa_x", text, false, waitsFor(text)),
 	}
 }
 

@@ -1,0 +1,157 @@
+package webconf
+
+import (
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/node/signing"
+	"golang.org/x/net/html"
+)
+
+// An offer is a link or a form of a page.
+type offer struct {
+	method string
+	to     *url.URL
+	from   string
+	slot   string // that a hidden field names
+}
+
+// offersOf returns the links and forms of a page that lead to the console.
+func offersOf(t *testing.T, at *url.URL, body string) (list []offer) {
+	t.Helper()
+	doc, err := html.Parse(strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	attr := func(n *html.Node, key string) string {
+		if i := slices.IndexFunc(n.Attr, func(a html.Attribute) bool { return a.Key == key }); i >= 0 {
+			return n.Attr[i].Val
+		}
+		return ""
+	}
+	add := func(method, ref, slot string) {
+		if to, err := at.Parse(ref); err != nil {
+			t.Errorf("%s has the address %q", at, ref)
+		} else if ref != "" && ref[0] != '#' && to.Scheme == "" {
+			list = append(list, offer{method, to, at.String(), slot})
+		}
+	}
+	for n := range doc.Descendants() {
+		switch {
+		case n.Data == "a":
+			add(get, attr(n, "href"), "")
+		case n.Data == "form" && attr(n, "method") == "post":
+			slot := ""
+			for field := range n.Descendants() {
+				if attr(field, "type") == "hidden" && attr(field, "name") == "slot" {
+					slot = attr(field, "value")
+				}
+				add(post, attr(field, "formaction"), slot)
+			}
+			add(post, attr(n, "action"), slot)
+		}
+	}
+	return list
+}
+
+var (
+	throughNode = regexp.MustCompile(`^/on/[^/]+`)
+	crawledName = regexp.MustCompile(`\b(mine|theirs|node\d|otto)\b`)
+)
+
+// kind is the same for offers that differ only in what does not decide about permissions, such as the number of an audit entry.
+func (o offer) kind(s *Server) string {
+	path := o.to.EscapedPath()
+	r := s.routeOf(o.method, throughNode.ReplaceAllString(path, ""))
+	if r.path == "" || strings.HasPrefix(path, "/guides/") {
+		return o.method + path
+	}
+	return strings.Join(slices.Concat([]string{r.key(), o.slot}, crawledName.FindAllString(o.to.RequestURI(), -1), slices.Sorted(maps.Keys(o.to.Query()))), " ")
+}
+
+// crawl follows one link of each kind, and returns one form of each.
+func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pages int) {
+	t.Helper()
+	seen := map[string]bool{}
+	for queue := []offer{{method: get, to: &url.URL{Path: "/"}}}; len(queue) > 0; queue = queue[1:] {
+		o := queue[0]
+		if seen[o.kind(s)] {
+			continue
+		}
+		if seen[o.kind(s)] = true; o.method == post {
+			forms = append(forms, o)
+			continue
+		}
+		r := b.get(o.to.RequestURI())
+		switch {
+		case r.status == http.StatusSeeOther:
+			to, _ := url.Parse(r.location())
+			queue = append(queue, offer{get, to, o.from, ""})
+		case r.status != http.StatusOK:
+			t.Errorf("%s: %s links to %s, which answers %d", who, o.from, o.to, r.status)
+		case strings.HasPrefix(r.header.Get("Content-Type"), "text/html") && !strings.HasPrefix(o.to.Path, "/guides"): // their links have their own test
+			pages++
+			queue = append(queue, offersOf(t, o.to, r.body)...)
+		}
+	}
+	return forms, pages
+}
+
+// TestOffers walks through the console with each role. No link is dead, and no link or form leads to a refusal.
+func TestOffers(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2)
+	a := nodes[0]
+	a.administrator(t)
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, label := range []string{"mine", "theirs"} {
+		a.slot(t, label, cluster.Manual)
+		must(a.Issuing.Create(t.Context(), root, label, issuing.NewKey{Label: "release", Kind: cluster.UseOther}))
+		must(a.Signing.Add(t.Context(), root, signing.NewClient{Name: label, Slot: label}))
+	}
+	nodes[1].slot(t, "theirs", cluster.Manual)
+	must(nil, nodes[1].Slots.Deactivate(t.Context(), root, "theirs"))
+	must(nil, a.Apps.Put(t.Context(), root, cluster.App{Name: "ejbca", Slots: []string{"mine"}, Restart: cluster.Restart{Kind: cluster.RestartSystemd, Target: "ejbca.service"}}, nil))
+	people := map[string]*browser{
+		"auditor":          a.colleague(t, "otto", cluster.RoleGrant{Role: cluster.Auditor}),
+		"crypto user":      a.colleague(t, "uma", cluster.RoleGrant{Role: cluster.CryptoUser}),
+		"crypto officer":   a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"mine"}}),
+		"security officer": a.colleague(t, "sofia", cluster.RoleGrant{Role: cluster.SecurityOfficer}),
+	}
+	must(nil, a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, cluster.SecurityOfficer, nil))
+	people["auditor"].get("/applications/ejbca").wants(t, http.StatusOK, "node1 cannot restart this application", "restart_units")
+
+	forms := map[string][]offer{}
+	for who, b := range people {
+		var pages int
+		if forms[who], pages = b.crawl(t, who, a.web); pages < 50 {
+			t.Errorf("%s has reached only %d pages", who, pages)
+		}
+	}
+	a.site.Config.Handler = a.web.router(stubbed(consoleRoutes()), (*call).fromBrowser, errorPage)
+	for who, b := range people {
+		for _, o := range forms[who] {
+			path := throughNode.ReplaceAllString(o.to.EscapedPath(), "")
+			switch status := b.post(path).status; {
+			case status != http.StatusTeapot:
+				t.Errorf("%s: %s has a form for %s, which answers %d", who, o.from, o.to, status)
+			case path != o.to.EscapedPath() && !a.web.routeOf(post, path).forwards():
+				t.Errorf("%s: %s has a form for %s, which is not forwarded", who, o.from, o.to)
+			case who == "crypto officer" && o.slot == "theirs":
+				t.Errorf("%s: %s has a form for %s in another slot", who, o.from, o.to)
+			}
+		}
+	}
+}
