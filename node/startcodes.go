@@ -38,7 +38,7 @@ func (c *startCodes) create(key string) (string, error) {
 }
 
 // ErrFirstCode says that the one-time code was not accepted.
-var ErrFirstCode = errors.New("the one-time code is wrong, was already used, has expired, or was mistyped too often: get another with \"keyferry first-code\" on the node's console")
+var ErrFirstCode = errors.New("the setup code is wrong, was already used, has expired, or was mistyped too often: get another with \"keyferry first-code\" on the node's console")
 
 // check counts a try and compares. It does so once at a time: tries at the same moment count as
 // many.

@@ -44,8 +44,8 @@ func TestFirstStart(t *testing.T) {
 		{code, "alice", testPassword, testPassword + "x", "The two entries of the password differ."},
 		{code, "alice", "short", "short", "The password has 5 characters; it needs at least 12."},
 		{code, "Alice Liddell", testPassword, testPassword, `Account name "Alice Liddell" is not valid`},
-		{"0000-0000-0000-0000-0000", "alice", testPassword, testPassword, "The one-time code is wrong"},
-		{"not a code", "alice", testPassword, testPassword, "The one-time code is wrong"},
+		{"0000-0000-0000-0000-0000", "alice", testPassword, testPassword, "The setup code is wrong"},
+		{"not a code", "alice", testPassword, testPassword, "The setup code is wrong"},
 	} {
 		r := b.post("/setup", "code", c.code, "name", c.name, "password", c.password, "again", c.again)
 		if r.status != http.StatusUnprocessableEntity || !strings.Contains(r.text(), "There is a problem") || !strings.Contains(r.body, "Error: ") {

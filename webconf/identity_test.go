@@ -74,10 +74,10 @@ func identityPages(v *situation.Situation, text string) []page {
 		data := newIdentityView(v.Node, identitiesOf(v, text, full), listing.Request{})
 		data.Serves, data.Console = serves, webcert.Status{File: text, Refused: &webcert.Error{Cause: text, Remedy: text},
 			Certificate: &webcert.Certificate{Names: []string{text, "*.pki.example"}, Issuer: text, Fingerprint: "AA:BB", Expires: v.Now.Add(time.Hour)}}
-		list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: data})
+		list = append(list, page{Name: "identity", Title: "Trust", Nav: "/identity", Data: data})
 	}
 	many := plainSituation(mostMatrix+1, 0, 0)
-	list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: newIdentityView(v.Node, identitiesOf(many, text, some), listing.Request{})})
+	list = append(list, page{Name: "identity", Title: "Trust", Nav: "/identity", Data: newIdentityView(v.Node, identitiesOf(many, text, some), listing.Request{})})
 	s := coverage.Severed{Trusting: "node2", Trusted: "node1", Edge: coverage.TrustEdge{Since: v.Now, By: "account/" + text}, Mutual: true, Lacks: 3, Only: 1, Got: 7,
 		Slots:    []coverage.SeveredSlot{{Slot: text, Lacks: 3, Only: 1, Got: 7, Ways: []string{"node3"}}, {Slot: "other"}},
 		Packages: []coverage.SeveredPackage{{ID: fmt.Sprintf("%032x", 1), SHA256: fmt.Sprintf("%064x", 1), Slot: text, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}}}

@@ -45,7 +45,7 @@ func keysPages(v *situation.Situation, text string) (list []page) {
 	}
 	ids.Awaited = v.Names()
 	show(newForm("node", nil))
-	list = append(list, page{Name: "identity", Title: "Identity and trust", Nav: "/identity", Data: newIdentityView(v.Node, ids, listing.Request{})})
+	list = append(list, page{Name: "identity", Title: "Trust", Nav: "/identity", Data: newIdentityView(v.Node, ids, listing.Request{})})
 	return list
 }
 

@@ -24,7 +24,10 @@ func TestRemoveNode(t *testing.T) {
 	a, gone := nodes[0], nodes[1]
 	a.administrator(t)
 	alice, bob := a.loggedIn(t), a.colleague(t, "bob", cluster.RoleGrant{Role: cluster.SecurityOfficer})
-	alice.get("/cluster").wants(t, http.StatusOK, "Remove a node", "Its HSM is not changed")
+	alice.get("/cluster/remove/node2").wants(t, http.StatusOK, "Remove node", "Its HSM and the keys in it are not changed")
+	if r := alice.get("/cluster/replace/node2"); strings.Contains(r.text(), "Done") {
+		t.Errorf("a step is done before the replacement has begun: %s", r.text())
+	}
 	pagesOfNodes(t, alice, a, gone)
 	gone.wantsHealth(t, "/health/ready", http.StatusOK, "ready")
 	for _, wrong := range []string{"", "node3", "NODE2"} {
@@ -73,7 +76,7 @@ func TestRemoveNode(t *testing.T) {
 	if err := gone.Approvals.RemovePolicy(t.Context(), root, "node.remove", nil); err == nil {
 		t.Error("a node that was removed changes the cluster")
 	}
-	alice.get("/cluster/replace/node2").wants(t, http.StatusOK, "The cluster has no node with this name", "Add a node")
+	alice.get("/cluster/replace/node2").wants(t, http.StatusOK, "The cluster has no node with this name", "Add node")
 	if _, err := a.Invite(t.Context(), root, "node2", time.Hour); err != nil {
 		t.Fatal(err)
 	}

@@ -102,7 +102,7 @@ type startState struct {
 }
 
 // errNoCode says that the one-time code was not entered in this browser, or too long ago.
-var errNoCode = errors.New("enter the one-time code first")
+var errNoCode = errors.New("enter the setup code first")
 
 // fromStart finds the session of a request to a new node.
 func (c *call) fromStart() error {

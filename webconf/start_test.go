@@ -67,7 +67,7 @@ func TestStartByPages(t *testing.T) {
 		t.Errorf("%v", r.header)
 	}
 	for range firstTries {
-		stranger.post("/start", "code", "0000-0000-0000-0000-0000").wants(t, http.StatusUnprocessableEntity, "The one-time code is wrong")
+		stranger.post("/start", "code", "0000-0000-0000-0000-0000").wants(t, http.StatusUnprocessableEntity, "The setup code is wrong")
 	}
 	b := withCode(t, a, n)
 	for want, fields := range map[string][]string{

@@ -24,7 +24,7 @@ func (a *app) syncVerify() *cobra.Command {
 it against what the cluster knows.
 
 With --owner and --identity no daemon is needed: give the cluster's owner certificate and the
-identity certificate of the node that signed, in PEM. Download both under "Identity and trust"
+identity certificate of the node that signed, in PEM. Download both under "Cluster", "Trust"
 in WebConf. Get them from someone you trust, not from where the file came. The output lists what
 cannot be checked without the cluster.
 

@@ -75,7 +75,7 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	case obstacle != "":
 		return Missing, ObstacleWords(obstacle)
 	case !slices.ContainsFunc(k.Holders, func(h string) bool { return c.state.Trusts(node, h) }):
-		return Missing, fmt.Sprintf("%s does not trust %s: add the trust under \"Identity and trust\"", node, strings.Join(k.Holders, " or "))
+		return Missing, fmt.Sprintf("%s does not trust %s: add the trust under \"Cluster\", \"Trust\"", node, strings.Join(k.Holders, " or "))
 	case !slices.ContainsFunc(k.Holders, func(h string) bool { return !c.slot.Lowers(h, node) }):
 		return Missing, c.slot.TooLow(k.Holders[0], node)
 	}

@@ -314,7 +314,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	case why != "":
 		return nil, why
 	}
-	return nil, fmt.Sprintf("%s does not trust %s: add the trust under \"Identity and trust\"", to, strings.Join(holders, " or "))
+	return nil, fmt.Sprintf("%s does not trust %s: add the trust under \"Cluster\", \"Trust\"", to, strings.Join(holders, " or "))
 }
 
 // ableTo are the nodes that could send a key to any that trusts them all, the first to have it first. It is looked for

@@ -43,7 +43,7 @@ func (y *trustees) trustIn(now time.Time) syncpkg.Trust {
 
 // trusts reports whether there is an edge from this node to source, and what to do where there is none.
 func (y *trustees) trusts(source string) error {
-	const remedy = "if it should, a security officer has to add the trust under \"Identity and trust\". Then create another package"
+	const remedy = "if it should, a security officer has to add the trust under \"Cluster\", \"Trust\". Then create another package"
 	e, known := y.h.State().Edge(y.h.Name(), source)
 	switch {
 	case e.Holds():

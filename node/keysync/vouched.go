@@ -81,7 +81,7 @@ func (y *trustees) receiver(s *cluster.State, slot, name string, certs bool) (sy
 	case seat.Receiver == "":
 		return syncpkg.ReceiverKeys{}, "its slot has never been open, so it has no key to receive packages with: activate it there"
 	case !s.Trusts(name, y.h.Name()):
-		return syncpkg.ReceiverKeys{}, fmt.Sprintf("it does not trust %s: see \"Identity and trust\"", y.h.Name())
+		return syncpkg.ReceiverKeys{}, fmt.Sprintf("it does not trust %s: see \"Cluster\", \"Trust\"", y.h.Name())
 	}
 	scheme := hsm.Scheme
 	if why := coverage.NoScheme(s.Slots[slot], y.h.Name(), name); why != "" && !certs {
