@@ -44,7 +44,7 @@ func showAccount(c *call, f *form) error {
 		d.Fields = append([]input{{Name: "name", Label: "Account name", Value: c.actor.Name, Readonly: true, Autocomplete: "username"},
 			{Name: "old", Label: "Current password", Type: "password", Autocomplete: "current-password"}}, newSecret("password", people.MinPassword)...)
 		if c.m.State().Accounts[c.actor.Name].MustChange {
-			d.Text, d.Warning = nil, "Your password is temporary, and somebody else knows it. Choose your own to continue."
+			d.Text, d.Warning = nil, "Your password is temporary. Somebody else knows it, so choose your own to continue."
 		}
 	case "totp":
 		d.Title, d.Button, d.Fields = "Set up one-time passwords", "Show secret", []input{ownPassword}

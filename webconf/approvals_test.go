@@ -156,7 +156,7 @@ func apiApprovalsTest(t *testing.T, a *appliance, s *socket, bob, alice *browser
 func passwordsThatWait(t *testing.T, a *appliance, alice, bob *browser) {
 	t.Helper()
 	r := alice.post("/people/dora/password")
-	r.wants(t, http.StatusOK, "the password below cannot be used")
+	r.wants(t, http.StatusOK, "Until then, it cannot be used")
 	password := temporary(t, r)
 	request := ""
 	for id, v := range a.State().Approvals {
@@ -181,7 +181,7 @@ func invitationThatWaits(t *testing.T, a *appliance, s *socket, alice, bob *brow
 	if err := a.Approvals.SetPolicy(t.Context(), root, "invite.add", 1, cluster.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
-	alice.post("/cluster/invitations", "node", "node8", "hours", "2").wants(t, http.StatusOK, "valid for 2 h once it is approved", "Until then, the code cannot be used.")
+	alice.post("/cluster/invitations", "node", "node8", "hours", "2").wants(t, http.StatusOK, "Valid for 2 h once it is approved", "Until then, it cannot be used.")
 	var first, i api.Invitation
 	s.ask(post, "/cluster/invitations", map[string]any{"node": "node9", "hours": 3}, http.StatusAccepted, &first)
 	s.ask(post, "/cluster/invitations", map[string]any{"node": "node9", "hours": 3}, http.StatusAccepted, &i)

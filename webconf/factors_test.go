@@ -229,7 +229,7 @@ func TestClientCertificates(t *testing.T) {
 
 	path := "/account/remove/certificate/" + a.State().Accounts[testAccount].Certificates[0].Fingerprint
 	a.unhurried()
-	b.get(path).wants(t, http.StatusOK, "Remove certificate", "You can no longer log in with it")
+	b.get(path).wants(t, http.StatusOK, "Remove certificate", "It can no longer be used to log in")
 	b.follow(b.post(path, "password", testPassword)).wants(t, http.StatusOK, "Removed the certificate")
 	if r := c.get("/account"); r.status != http.StatusSeeOther {
 		t.Errorf("a session that the certificate began goes on: %d", r.status)

@@ -366,7 +366,7 @@ func TestApplicationForms(t *testing.T) {
 		b.post("/new-application", "name", "other", "kind", c.kind, "delivery", c.delivery, "owner", c.owner, "filemode", c.mode, "after", c.after).wants(t, http.StatusUnprocessableEntity, c.says)
 	}
 	b.follow(b.post("/new-application", "name", "other", "kind", "webhook", "target", "deployer", "slots", "CA", "after", "new", "delivery", "file", "owner", "nobody", "group", "33", "filemode", "0440", "manual", "yes")).
-		wants(t, http.StatusOK, "pkcs11:token=CA?pin-source=file:", "to the URI (RFC 7512)")
+		wants(t, http.StatusOK, "pkcs11:token=CA?pin-source=file:")
 	b.follow(b.post("/applications/other", "kind", "kubernetes", "target", "prod:pki/deployment/ejbca", "slots", "CA", "after", "new", "delivery", "none")).wants(t, http.StatusOK, "has been saved")
 	b.follow(b.post("/applications/other/restart")).wants(t, http.StatusOK, "Restart application", "Show other")
 	b.post("/applications/new/remove", "name", "new").wants(t, http.StatusUnprocessableEntity, "starts after")
@@ -391,7 +391,7 @@ func TestInvitation(t *testing.T) {
 	}
 	r := b.post("/cluster/invitations", "node", "node2", "hours", "2")
 	fingerprint, _ := a.Fingerprint()
-	r.wants(t, http.StatusOK, "Invitation for node2", "keyferry join --address", "--fingerprint "+fingerprint, "The code is shown only once.")
+	r.wants(t, http.StatusOK, "Invitation for node2", "keyferry join --address", "--fingerprint "+fingerprint, "Shown only once", "Invitation code")
 	code := regexp.MustCompile(`[0-9A-Z]{4}(-[0-9A-Z]{4}){4}`).FindString(r.text())
 	if code == "" || r.header.Get("Cache-Control") != "no-store" {
 		t.Errorf("the code is %q, Cache-Control %q", code, r.header.Get("Cache-Control"))
@@ -404,7 +404,8 @@ func TestInvitation(t *testing.T) {
 	if hash == nil {
 		t.Fatal("the invitation is not listed")
 	}
-	b.follow(b.post("/cluster/invitations/withdraw", "hash", hash[1])).wants(t, http.StatusOK, "has been withdrawn", "None. An invitation lets one node join, once.")
+	b.follow(b.post("/cluster/invitations/withdraw", "hash", hash[1])).wants(t, http.StatusOK, "has been withdrawn")
+	lacks(t, b.get("/cluster"), hash[1])
 	b.post("/cluster/invitations/withdraw", "hash", "x").wants(t, http.StatusBadRequest)
 	b.post("/cluster/invitations/withdraw", "hash", hash[1]).wants(t, http.StatusNotFound)
 }

@@ -135,7 +135,7 @@ func (c *call) doomedFactor(account cluster.Account, base string) (doomed, error
 // showRemove asks once more before a factor goes.
 func showRemove(c *call, d doomed, f *form) error {
 	ask := dialog{Title: "Remove " + d.what, Nav: "/account", Back: d.base, Action: d.base + factorPath(d.factor, d.id), Button: "Remove login method", Danger: true,
-		Text: []string{"It no longer logs in on any node. The password still works."}, Fields: []input{ownPassword}}
+		Text: []string{"It can no longer be used to log in on any node. The password still works."}, Fields: []input{ownPassword}}
 	if d.factor == cluster.FactorTOTP {
 		ask.Text = []string{"After this, the password alone is enough to log in."}
 	}

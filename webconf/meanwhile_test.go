@@ -38,12 +38,12 @@ func TestTwoEditAtOnce(t *testing.T) {
 		first, late []string
 		says, shows string
 	}{
-		{"/people/otto", "/people/otto", []string{"full_name", "Otto", "role", cluster.Auditor}, []string{"full_name", "Otto N.", "role", cluster.CryptoUser}, "otto", `value="Otto"`},
-		{"/applications/ejbca", "/applications/ejbca", []string{"slots", "payments", "kind", "none", "delivery", "none"}, []string{"kind", "command", "target", "restart-ok", "delivery", "none"}, "ejbca", `value="payments" checked`},
-		{"/policies", "/policies", append(set, "needs", "1"), append(set, "needs", "2"), "node.remove", "1 approval by"},
+		{"/people/otto/edit", "/people/otto", []string{"full_name", "Otto", "role", cluster.Auditor}, []string{"full_name", "Otto N.", "role", cluster.CryptoUser}, "otto", `value="Otto"`},
+		{"/applications/ejbca/edit", "/applications/ejbca", []string{"slots", "payments", "kind", "none", "delivery", "none"}, []string{"kind", "command", "target", "restart-ok", "delivery", "none"}, "ejbca", `value="payments" checked`},
+		{"/new-policy", "/policies", append(set, "needs", "1"), append(set, "needs", "2"), "node.remove", `name="needs" type="number" value="1"`},
 	} {
 		saw := versions(t, bob.get(c.page))
-		if c.page != "/policies" && len(saw) != 2 {
+		if c.page != "/new-policy" && len(saw) != 2 {
 			t.Fatalf("%s: the page has the versions %v", c.page, saw)
 		}
 		alice.post(c.path, append(c.first, saw...)...).wants(t, http.StatusSeeOther)
@@ -63,8 +63,8 @@ func TestTwoEditAtOnce(t *testing.T) {
 	cora := a.colleague(t, "cora", cluster.RoleGrant{Role: cluster.CryptoOfficer})
 	cora.get("/new-application").wants(t, http.StatusOK, "Code delivery: not from Keyferry")
 	codes := []string{"kind", "none", "delivery", "file", "owner", "root", "manual", "yes"}
-	alice.post("/applications/ejbca", append(codes, versions(t, alice.get("/applications/ejbca"))...)...).wants(t, http.StatusSeeOther)
-	page := cora.get("/applications/ejbca")
+	alice.post("/applications/ejbca", append(codes, versions(t, alice.get("/applications/ejbca/edit"))...)...).wants(t, http.StatusSeeOther)
+	page := cora.get("/applications/ejbca/edit")
 	page.wants(t, http.StatusOK, "Code delivery: in files")
 	if strings.Contains(page.body, `type="radio" name="delivery"`) {
 		t.Error("a crypto officer is offered ways to hand out codes")
@@ -79,5 +79,5 @@ func TestTwoEditAtOnce(t *testing.T) {
 	}
 
 	bob.post("/people/otto", "full_name", "Otto", "version", "x").wants(t, http.StatusUnprocessableEntity, "open its page again")
-	bob.post("/people/otto", append([]string{"full_name", "Otto N."}, versions(t, bob.get("/people/otto"))...)...).wants(t, http.StatusSeeOther)
+	bob.post("/people/otto", append([]string{"full_name", "Otto N."}, versions(t, bob.get("/people/otto/edit"))...)...).wants(t, http.StatusSeeOther)
 }

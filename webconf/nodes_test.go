@@ -42,7 +42,8 @@ func TestRemoveNode(t *testing.T) {
 		t.Helper()
 		eventually(t, "another number of nodes votes", func() bool { return len(a.Cluster.Status().Voters) == want })
 	}
-	alice.follow(alice.post("/cluster/vote", "node", "node2", "vote", "no")).wants(t, http.StatusOK, "no longer votes", "Allow node2 to vote")
+	alice.follow(alice.post("/cluster/vote", "node", "node2", "vote", "no")).wants(t, http.StatusOK, "no longer votes")
+	alice.get("/cluster/nodes/node2/vote").wants(t, http.StatusOK, "Allow node2 to vote")
 	voters(1)
 	alice.post("/cluster/vote", "node", "node1", "vote", "no").wants(t, http.StatusConflict, "other node may vote")
 	alice.post("/cluster/vote", "node", "node1").wants(t, http.StatusBadRequest, "Enter whether the node may vote")
@@ -61,7 +62,7 @@ func TestRemoveNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.refused(s.send(remove, "/cluster/nodes/node2", "", nil), http.StatusConflict, "needs_approval")
-	request := alice.post("/cluster/remove", "name", "node2").location()
+	request := alice.post("/cluster/remove/node2", "name", "node2").location()
 	if _, ok := a.State().Nodes["node2"]; !ok {
 		t.Fatal("the node is removed before it is approved")
 	}

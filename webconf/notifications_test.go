@@ -74,7 +74,7 @@ func TestNextAttemptIsNeverPast(t *testing.T) {
 		p := notificationsPageOf(o, nil)
 		p.may = func(cluster.Permission, string) bool { return true }
 		html, err := views.draw(p)
-		if err != nil || strings.Contains(string(html), "<dt>Next attempt</dt><dd>now</dd>") != due {
+		if err != nil || strings.Contains(string(html), "next attempt now") != due {
 			t.Errorf("in %v: %v\n%s", wait, err, html)
 		}
 	}

@@ -119,7 +119,7 @@ func TestSettings(t *testing.T) {
 	carl := a.colleague(t, "carl", cluster.RoleGrant{Role: cluster.CryptoOfficer})
 
 	lacks(t, carl.get("/cluster/settings"), "Change settings", "Take over")
-	alice.get("/cluster").wants(t, http.StatusOK, "Cluster settings")
+	alice.get("/cluster").wants(t, http.StatusOK, "Settings")
 	alice.get("/cluster/settings").wants(t, http.StatusOK, "Change settings", "30 s", "15 min", "7 days", "configuration of node1")
 	keeps(t, alice.post("/cluster/settings", "session_idle", "20"), `value="20"`).wants(t, http.StatusConflict, "The lease is missing")
 	mine := alice.follow(alice.post("/cluster/settings/begin"))

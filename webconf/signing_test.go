@@ -184,6 +184,7 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	b.get(path).wants(t, http.StatusOK, "Cannot use a key")
 	before := a.State().SigningClients["revoke"]
 	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", versionText(before.Version)}
+	a.slot(t, "tls", cluster.Generated)
 	other := a.colleague(t, "tina", cluster.RoleGrant{Role: cluster.CryptoOfficer, Slots: []string{"tls"}})
 	other.get(path+"/edit").wants(t, http.StatusForbidden)
 	other.post(path+"/edit", change...).wants(t, http.StatusForbidden)

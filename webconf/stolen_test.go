@@ -53,11 +53,11 @@ func TestStolenNode(t *testing.T) {
 	if _, err := a.Invite(t.Context(), root, "node4", time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	alice.get("/cluster").wants(t, http.StatusOK, "If one has been compromised")
+	alice.get("/cluster/nodes/node3").wants(t, http.StatusOK, "Declare stolen")
 	alice.get("/cluster/stolen").wants(t, http.StatusOK, "No stolen nodes")
 	alice.get("/cluster/stolen/node3").wants(t, http.StatusOK, "ca-1", "ca-2", "nowhere", "1 open invitation is withdrawn", "Declare node3 stolen")
 	alice.get("/cluster/stolen/node9").wants(t, http.StatusNotFound)
-	alice.get("/cluster/stolen/node1").wants(t, http.StatusOK, "Open this page on another node")
+	alice.get("/cluster/stolen/node1").wants(t, http.StatusOK, "Log in on another node")
 	carl.post("/cluster/stolen/node3", "name", "node3").wants(t, http.StatusForbidden)
 	carl.post("/cluster/stolen", "record", "x").wants(t, http.StatusForbidden)
 	for _, wrong := range []string{"", "node2", "NODE3"} {

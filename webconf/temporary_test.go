@@ -23,7 +23,7 @@ func TestTemporaryPassword(t *testing.T) {
 	thief.post("/login", "name", "bob", "password", password).wants(t, http.StatusSeeOther)
 	page := thief.get("/account")
 	page.wants(t, http.StatusOK, "Your password is temporary.")
-	forms := []string{`id="add-totp"`, `id="add-passkey"`, `id="add-certificate"`, `id="custodian"`, "/account/remove/"}
+	forms := []string{"/account/totp", "/account/certificates", "/account/custodian", "/account/remove/"}
 	for _, form := range forms {
 		if strings.Contains(page.body, form) {
 			t.Errorf("the page has the form %s", form)
@@ -34,9 +34,10 @@ func TestTemporaryPassword(t *testing.T) {
 	for what, r := range map[string]reply{
 		"totp": thief.post("/account/totp", "password", password), "totp code": thief.post("/account/totp/finish", "code", "123456"),
 		"passkey": thief.post("/account/passkeys", "password", password, "name", "mine"), "passkey answer": thief.post("/account/passkeys/finish", "answer", "{}"),
-		"certificate": thief.uploadCertificate("/account/certificates", clientCertificate(t, "Thief", nil).Certificate[0], "password", password),
-		"custodian":   thief.post("/account/custodian", "new", "a long passphrase", "again", "a long passphrase"),
-		"remove page": thief.get(remove), "remove": thief.post(remove, "password", password),
+		"certificate":  thief.uploadCertificate("/account/certificates", clientCertificate(t, "Thief", nil).Certificate[0], "password", password),
+		"custodian":    thief.post("/account/custodian", "new", "a long passphrase", "again", "a long passphrase"),
+		"passkey page": thief.get("/account/passkeys"),
+		"remove page":  thief.get(remove), "remove": thief.post(remove, "password", password),
 	} {
 		if r.status != http.StatusSeeOther || r.location() != "/account" {
 			t.Errorf("%s: %d to %q: %.200s", what, r.status, r.location(), r.text())

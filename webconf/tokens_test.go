@@ -74,7 +74,7 @@ func runExample(t *testing.T, page reply, secret, ca string) string {
 		os.WriteFile(filepath.Join(dir, "owner.pem"), []byte(ca), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	script := regexp.MustCompile(`(?s)Example with curl"><code>(.*?)</code>`).FindStringSubmatch(page.body)[1]
+	script := regexp.MustCompile(`(?s)With curl:</p><pre[^>]*><code>(.*?)</code>`).FindStringSubmatch(page.body)[1]
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", html.UnescapeString(script))
 	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")} // no proxy
 	out, err := cmd.CombinedOutput()

@@ -136,7 +136,7 @@ func (b *tab) becomeCustodian(webconf string, p demoPerson) {
 	field("/account/password", "again", p.own())
 	b.send("Change password")
 	b.see("Your password has been changed")
-	b.visit(webconf + "/account")
+	b.visit(webconf + "/account/custodian")
 	field("/account/custodian", "new", "passphrase of "+p.name)
 	field("/account/custodian", "again", "passphrase of "+p.name)
 	b.send("Set passphrase")
