@@ -1,11 +1,13 @@
 package webconf
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -21,6 +23,7 @@ type offer struct {
 	to     *url.URL
 	from   string
 	slot   string // that a hidden field names
+	marker bool   // a node in the header, which leads to the same page there even if that node has nothing to show
 }
 
 // offersOf returns the links and forms of a page that lead to the console.
@@ -36,26 +39,27 @@ func offersOf(t *testing.T, at *url.URL, body string) (list []offer) {
 		}
 		return ""
 	}
-	add := func(method, ref, slot string) {
+	add := func(method, ref, slot string, marker bool) {
 		if to, err := at.Parse(ref); err != nil {
 			t.Errorf("%s has the address %q", at, ref)
 		} else if ref != "" && ref[0] != '#' && to.Scheme == "" {
-			list = append(list, offer{method, to, at.String(), slot})
+			list = append(list, offer{method, to, at.String(), slot, marker})
 		}
 	}
 	for n := range doc.Descendants() {
 		switch {
 		case n.Data == "a":
-			add(get, attr(n, "href"), "")
+			add(get, attr(n, "href"), "", slices.ContainsFunc(slices.Collect(n.Ancestors()), func(up *html.Node) bool { return attr(up, "id") == "node-marks" }))
 		case n.Data == "form" && attr(n, "method") == "post":
 			slot := ""
 			for field := range n.Descendants() {
 				if attr(field, "type") == "hidden" && attr(field, "name") == "slot" {
 					slot = attr(field, "value")
 				}
-				add(post, attr(field, "formaction"), slot)
+				if field.Type == html.ElementNode && field.Data == "button" { // without one, a form only groups a table
+					add(post, cmp.Or(attr(field, "formaction"), attr(n, "action")), slot, false)
+				}
 			}
-			add(post, attr(n, "action"), slot)
 		}
 	}
 	return list
@@ -73,7 +77,7 @@ func (o offer) kind(s *Server) string {
 	if r.path == "" || strings.HasPrefix(path, "/guides/") {
 		return o.method + path
 	}
-	return strings.Join(slices.Concat([]string{r.key(), o.slot}, crawledName.FindAllString(o.to.RequestURI(), -1), slices.Sorted(maps.Keys(o.to.Query()))), " ")
+	return strings.Join(slices.Concat([]string{r.key(), o.slot, strconv.FormatBool(o.marker)}, crawledName.FindAllString(o.to.RequestURI(), -1), slices.Sorted(maps.Keys(o.to.Query()))), " ")
 }
 
 // crawl follows one link of each kind, and returns one form of each.
@@ -93,7 +97,8 @@ func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pag
 		switch {
 		case r.status == http.StatusSeeOther:
 			to, _ := url.Parse(r.location())
-			queue = append(queue, offer{get, to, o.from, ""})
+			queue = append(queue, offer{get, to, o.from, "", o.marker})
+		case o.marker && (r.status == http.StatusNotFound || r.status == http.StatusConflict):
 		case r.status != http.StatusOK:
 			t.Errorf("%s: %s links to %s, which answers %d", who, o.from, o.to, r.status)
 		case strings.HasPrefix(r.header.Get("Content-Type"), "text/html") && !strings.HasPrefix(o.to.Path, "/guides"): // their links have their own test

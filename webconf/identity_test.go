@@ -213,7 +213,7 @@ func renewByForm(t *testing.T, a *appliance, alice, carl *browser) {
 	} else if csr, err := identity.DecodeRequest([]byte(r.body)); err != nil {
 		t.Error(err)
 	} else { // what people compare is beside it
-		alice.get("/identity").wants(t, http.StatusOK, fmt.Sprintf("%x", sha256.Sum256(csr.RawSubjectPublicKeyInfo)))
+		alice.get("/identity/renew").wants(t, http.StatusOK, fmt.Sprintf("%x", sha256.Sum256(csr.RawSubjectPublicKeyInfo)))
 	}
 	alice.post("/identity/renew", "by", "elsewhere").wants(t, http.StatusUnprocessableEntity, "Paste the certificate from the owner")
 	alice.post("/identity/renew", "by", "elsewhere", "certificate", "no certificate").wants(t, http.StatusUnprocessableEntity, "There is a problem")
