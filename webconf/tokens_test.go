@@ -150,7 +150,7 @@ func TestTokenPages(t *testing.T) {
 		if back := b.follow(logIn(u.Query().Get("next"))); !strings.Contains(back.body, `value="`+name+`"`) || !strings.Contains(back.body, `value="crypto-officer" checked`) {
 			t.Errorf("the form has not come back: %s", back.text())
 		}
-		create(b, name).wants(t, http.StatusOK, "Copy the token now")
+		create(b, name).wants(t, http.StatusOK, "Shown only once")
 	}
 	t.Run("fresh login", func(t *testing.T) {
 		a.age(t, alice)
@@ -187,7 +187,7 @@ func TestTokenPages(t *testing.T) {
 			t.Fatal(err)
 		}
 		made := create(carl, "waits")
-		made.wants(t, http.StatusOK, "Until then, the token cannot be used.")
+		made.wants(t, http.StatusOK, "Until then, it cannot be used.")
 		secret := tokenSecret.FindString(made.body)
 		if _, err := authenticate(secret); !errors.Is(err, authn.ErrTokenUnknown) {
 			t.Fatalf("before approval: %v", err)
