@@ -61,7 +61,7 @@ func TestCertificateProblems(t *testing.T) {
 	}
 	say()
 	want := []string{"bad The certificate of key tls in slot CA expired 60 min ago. /coverage/CA/0a/certificate", "warn The certificate of key root in slot CA expires in 9 days. /coverage/CA/0b/certificate",
-		"info Key one has no certificate yet. /coverage/CA/0c/certificate", "info 7 keys have no certificate yet: k0, k1, k2, k3, k4 and 2 more. /keys"}
+		"info Key one has no certificate yet. /coverage/CA/0c/certificate", "info 7 keys have no certificate yet: k0, k1, k2, k3, k4 and 2 more. /certificates?show=needed"}
 	if !slices.Equal(said, want) {
 		t.Errorf("said\n%s", strings.Join(said, "\n"))
 	}

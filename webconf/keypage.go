@@ -67,7 +67,8 @@ func showKey(c *call, f *form) error {
 	if v.Request, err = c.pendingRequest(); err != nil {
 		return err
 	}
-	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/keys", Live: true, Form: f, Data: v})
+	underway := len(d.Ways) > 0 // otherwise it does not update itself, because each update reads the token
+	return c.show(page{Name: "key", Title: "Key " + situation.KeyName(d.Key), Nav: "/keys", Live: underway, Form: f, Data: v})
 }
 
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {

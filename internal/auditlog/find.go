@@ -7,7 +7,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Last returns the newest entries that match. An act is one entry: its end if it has one, which also matches by its beginning.
+// Last returns the newest entries that match. An act is one entry: its end if it has one, with the detail of the entry that
+// has matched.
 func Last(s *cluster.State, limit int, matches func(cluster.Entry) bool) (list []cluster.Entry) {
 	const listed = -1
 	ends := map[string]int{} // by act: the index of its end, until its beginning is reached
@@ -19,7 +20,9 @@ func Last(s *cluster.State, limit int, matches func(cluster.Entry) bool) (list [
 		}
 		found := shown != listed && matches(*e)
 		if found {
-			list = append(list, s.Audit[shown])
+			hit := s.Audit[shown]
+			hit.Detail = e.Detail
+			list = append(list, hit)
 		}
 		if e.ActID != "" && e.Result != cluster.Started {
 			if ends[e.ActID] = i; found {

@@ -29,6 +29,9 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	list := slices.Concat(copyEvents(s, k), packageEvents(s, k))
 	for _, e := range auditlog.Last(s, limit, about(k)) {
 		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node, Path: paths.AuditEntry(e.Seq), By: e.Actor.String()}
+		if e.Act == "certificate.issue" && !strings.Contains(e.Detail, "fingerprint "+acts.Short(k.Key.Fingerprint)) {
+			event.What = "Certificate of another key signed on " + e.Node
+		}
 		if e.Result != cluster.Done {
 			event.Result = e.Result
 		}
@@ -38,15 +41,21 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	return list[:min(len(list), limit)]
 }
 
-// about selects the audit entries that name a key. Its creation cannot have the fingerprint, so that is found by label and time.
+// about selects the audit entries that name a key. Its creation cannot have the fingerprint, so that is found by label and ID, or
+// by label and time where the entry has no ID.
 func about(k *coverage.KeyCoverage) func(cluster.Entry) bool {
 	slot, short, label := "slot/"+k.Slot, acts.Short(k.Key.Fingerprint), fmt.Sprintf(" key %q, ", k.Key.Label)
 	return func(e cluster.Entry) bool {
-		if e.Object != slot {
-			return false
+		switch {
+		case e.Object == slot && e.Act == "key.create":
+			if strings.Contains(e.Detail, label+"ID ") {
+				return strings.Contains(e.Detail, label+"ID "+k.Key.ID+",")
+			}
+			return strings.Contains(e.Detail, label) && k.Since.Sub(e.Time).Abs() < time.Hour
+		case e.Object == slot, e.Act == "certificate.issue": // a CA also signs for keys in other slots
+			return strings.Contains(e.Detail, short)
 		}
-		return strings.Contains(e.Detail, short) ||
-			e.Act == "key.create" && strings.Contains(e.Detail, label) && (strings.Contains(e.Detail, " ID "+k.Key.ID+",") || !strings.Contains(e.Detail, " ID ") && k.Since.Sub(e.Time).Abs() < time.Hour)
+		return false
 	}
 }
 

@@ -62,7 +62,7 @@ func (v *Situation) CertificateProblems() []Problem {
 		if more := len(waiting) - len(names); more > 0 {
 			names = append(slices.Clone(names), strconv.Itoa(more)+" more")
 		}
-		list = append(list, Problem{certificateLacking.of("", ""), Info, fmt.Sprintf("%s have no certificate yet: %s.", words.Plural(len(waiting), "key"), words.And(names)), "Create the certificates, or import them when the CA has signed them.", "/keys", "Show keys"})
+		list = append(list, Problem{certificateLacking.of("", ""), Info, fmt.Sprintf("%s have no certificate yet: %s.", words.Plural(len(waiting), "key"), words.And(names)), "Create the certificates, or import them when the CA has signed them.", "/certificates?show=needed", "Show keys"})
 	}
 	return list
 }

@@ -27,7 +27,6 @@ var Functions = template.FuncMap{
 	"toneIcon":        toneIcon,
 	"jobNoun":         jobNoun,
 	"seatMark":        SeatMark,
-	"presenceMark":    PresenceMark,
 	"resultMark":      resultMark,
 	"jobMark":         jobMark,
 	"keyMark":         keyMark,
