@@ -330,7 +330,7 @@ func onlyWrapped(t *testing.T, wire string, files keyFiles) {
 	_, body, _ := strings.Cut(request, "\r\n\r\n")
 	body, _, _ = strings.Cut(body, "\n")
 	form, err := url.ParseQuery(body)
-	if names := strings.Join(slices.Sorted(maps.Keys(form)), " "); err != nil || names != "blob certificates ephemeral label others package_key public use" {
+	if names := strings.Join(slices.Sorted(maps.Keys(form)), " "); err != nil || names != "blob certificates ephemeral label others package_key public slot use" {
 		t.Fatalf("the form has the fields %s: %v", names, err)
 	}
 	sent := []byte(wire)

@@ -75,6 +75,9 @@ func TestOneToken(t *testing.T) {
 				t.Errorf("the page %s does not say: %s", c.page.Name, text)
 			}
 		}
+		if strings.Contains(string(html), "Any one node can fail") {
+			t.Errorf("the page %s says that no key can be lost", c.page.Name)
+		}
 	}
 	if said := fmt.Sprint(v.AloneProblems()); !strings.Contains(said, "the token that node1 and node2 see") || !strings.Contains(said, "Copy them to a node with another HSM") {
 		t.Errorf("the alert is %s", said)

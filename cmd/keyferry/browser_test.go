@@ -184,7 +184,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.visit(d.Nodes[0].WebConf + "/coverage")
 	b.see(demo.StoryLabel)
 	b.see("missing on some nodes")
-	b.see("only on node1")
+	b.see("Only on node1")
 	b.screenshot("story-3-coverage")
 
 	b.visit(d.Nodes[0].WebConf + "/sync")

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/auditlog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -29,7 +30,7 @@ func History(s *cluster.State, k *coverage.KeyCoverage, limit int) []Event {
 	list := slices.Concat(copyEvents(s, k), packageEvents(s, k))
 	for _, e := range auditlog.Last(s, limit, about(k)) {
 		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node, Path: paths.AuditEntry(e.Seq), By: e.Actor.String()}
-		if e.Act == "certificate.issue" && !strings.Contains(e.Detail, "fingerprint "+acts.Short(k.Key.Fingerprint)) {
+		if subject, _ := issuing.PartsIn(e.Act, e.Detail); e.Act == "certificate.issue" && !strings.Contains(subject, "fingerprint "+acts.Short(k.Key.Fingerprint)) {
 			event.What = "Certificate of another key signed on " + e.Node
 		}
 		if e.Result != cluster.Done {
