@@ -42,6 +42,11 @@ func NewBackups(v *Situation) Backups {
 	return b
 }
 
+// Stores reports whether this node has a destination for backups.
+func (b Backups) Stores() bool {
+	return slices.ContainsFunc(b.Rows, func(r BackupRow) bool { return r.Node == b.Here && r.Target != "" })
+}
+
 // ahead reports whether a backup is dated later than clocks differ.
 func ahead(t, now time.Time) bool { return t.Sub(now) > time.Hour }
 
