@@ -177,7 +177,7 @@ func (e *Entrance) Look(ctx context.Context, address string) (string, error) {
 	}
 	f, err := cluster.FetchFingerprint(ctx, address)
 	if _, dialed := errors.AsType[*cluster.DialError](err); dialed {
-		return "", acts.Refuse("%w. Check that this is the address from the invitation, and not that of the console", err)
+		return "", acts.Refuse("%w; check that it runs, and that this is the address from the invitation, not that of its console", err)
 	}
 	return f, err
 }

@@ -134,9 +134,9 @@ func newNodeRow(s *situation.Situation, n cluster.Node) nodeRow {
 		}
 	}
 	if seen.Clock.Known && seen.Answers && !r.Here {
-		r.Clock, r.ClockOff = "clock "+seen.Clock.String(), seen.Clock.Past(s.ClockLimit)
+		r.Clock, r.ClockOff = seen.Clock.String(), seen.Clock.Past(s.ClockLimit)
 		if seen.Clock.Agrees() {
-			r.Clock = "clock in sync"
+			r.Clock = "in sync"
 		}
 	}
 	r.Active, r.Slots = s.Seats(n.Name)

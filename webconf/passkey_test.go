@@ -108,7 +108,7 @@ func TestScripts(t *testing.T) {
 	if r := b.get("/sync"); r.header.Get("Content-Security-Policy") != callPolicy || strings.Count(r.body, "<script") != 2 || strings.Contains(r.body, `type="password"`) {
 		t.Errorf("bringing files: policy %q", r.header.Get("Content-Security-Policy"))
 	}
-	for _, path := range []string{"/account", "/new-slot"} {
+	for _, path := range []string{"/account/password", "/account/passkeys", "/new-slot"} {
 		if r := b.get(path); r.header.Get("Content-Security-Policy") != policy || strings.Contains(r.body, "<script") {
 			t.Errorf("%s: policy %q", path, r.header.Get("Content-Security-Policy"))
 		}

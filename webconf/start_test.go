@@ -62,7 +62,7 @@ func TestStartByPages(t *testing.T) {
 	}
 	stranger := a.browser(t)
 	r := stranger.get("/")
-	r.wants(t, http.StatusOK, "This node does not belong to a cluster yet", own, "Enter the code")
+	r.wants(t, http.StatusOK, "This node does not belong to a cluster yet", own, "Enter the setup code")
 	if r.header.Get("Strict-Transport-Security") != "" || !strings.HasPrefix(r.header.Get("Content-Security-Policy"), "default-src 'none'") {
 		t.Errorf("%v", r.header)
 	}
