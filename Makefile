@@ -174,7 +174,7 @@ load: deps-demo ## crowds and attackers at one node for LOADTIME (default 30s), 
 bench-cluster: deps-demo ## three daemons beside the bare Raft library, lost leaders, starts, pages: to bench/RESULTS.md, in 10 minutes plus LOADTIME (10m)
 	$(GO) test -run '^$$' -bench 'Cluster$$' -benchtime 1x -timeout 40m ./bench -results RESULTS.md -fullload $(or $(LOADTIME),10m)
 
-bench-console: deps-demo ## idle memory, and pages with 5,000 keys on five nodes: to bench/RESULTS.md, in 2 minutes
+bench-console: deps-demo ## idle memory, and pages with 5,000 keys on five nodes: to bench/RESULTS.md, in 4 minutes
 	$(GO) test -run '^$$' -bench 'Console$$' -benchtime 1x -timeout 20m ./bench -results RESULTS.md
 
 bench-sizes: deps-demo ## detection, import and synchronization with 100 to 15,000 objects on a token: to bench/RESULTS.md, in 15 minutes
