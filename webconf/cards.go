@@ -2,10 +2,10 @@ package webconf
 
 import (
 	"strconv"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
@@ -33,7 +33,7 @@ type cardsView struct {
 func cardsPage(c *call) error { return showCards(c, nil) }
 
 func showCards(c *call, f *form) error {
-	v := backups.Overview(c.m.State(), time.Now())
+	v := situation.NewBackups(c.look()).View
 	return c.show(cardsPageOf(cardsView{CardsView: v.Cards, Code: v.Code != nil}, f))
 }
 

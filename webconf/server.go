@@ -65,7 +65,7 @@ type Server struct {
 	proxies     atomic.Pointer[proxies.Trusted]
 }
 
-// New prepares the console. It fails only where the program was built from broken templates.
+// New prepares the console.
 func New(cfg Config) (*Server, error) {
 	if cfg.Node == nil {
 		return nil, errors.New("webconf needs a node")
@@ -80,12 +80,8 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("static files: %w", err)
 	}
-	v, err := newViews(files)
-	if err != nil {
-		return nil, fmt.Errorf("templates: %w", err)
-	}
 	s := &Server{
-		node: cfg.Node, log: cfg.Log.With("part", "webconf"), views: v, static: files,
+		node: cfg.Node, log: cfg.Log.With("part", "webconf"), views: newLazyViews(files), static: files,
 		sessions: authn.NewSessions(cfg.Node), starts: authn.NewStore[startState]("start-"+cfg.Node.Name(), nil), tries: authn.NewThrottle(),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())

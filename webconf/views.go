@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/keyferry/keyferry/assets"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -17,6 +18,7 @@ import (
 type views struct {
 	set   *template.Template
 	pages []string
+	parse func() error  // fills set and pages, once
 	cores chan struct{} // pages are drawn by as many as there are cores, so that Raft does not stand in line behind 200 of them
 }
 
@@ -38,22 +40,31 @@ type document struct {
 }
 
 func newViews(files *static) (*views, error) {
+	v := newLazyViews(files)
+	return v, v.parse()
+}
+
+// newLazyViews parses the templates when the first page is drawn. They take 4 MiB, and most nodes of a cluster never draw one.
+func newLazyViews(files *static) *views {
 	templates, funcs := assets.Templates(), functions(files)
-	names, err := fs.Glob(templates, "*.html")
-	if err != nil {
-		return nil, err
-	}
 	v := &views{set: template.New("").Funcs(funcs).Option("missingkey=error"), cores: make(chan struct{}, runtime.GOMAXPROCS(0))}
-	for _, file := range names {
-		parsed, err := template.New(file).Funcs(funcs).ParseFS(templates, file)
+	v.parse = sync.OnceValue(func() error {
+		names, err := fs.Glob(templates, "*.html")
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if err := v.add(strings.TrimSuffix(file, ".html"), parsed); err != nil {
-			return nil, err
+		for _, file := range names {
+			parsed, err := template.New(file).Funcs(funcs).ParseFS(templates, file)
+			if err != nil {
+				return err
+			}
+			if err := v.add(strings.TrimSuffix(file, ".html"), parsed); err != nil {
+				return err
+			}
 		}
-	}
-	return v, nil
+		return nil
+	})
+	return v
 }
 
 // add moves what a file defines into the set. A file that defines "content" is a page.
@@ -92,6 +103,9 @@ func (v *views) drawPage(p page) (document, error) {
 
 // fill draws the blocks of a page.
 func (v *views) fill(p page) (filled, error) {
+	if err := v.parse(); err != nil {
+		return filled{}, err
+	}
 	f := filled{page: p}
 	if !slices.Contains(v.pages, p.Name) {
 		return f, fmt.Errorf("there is no template %q", p.Name)
@@ -112,6 +126,9 @@ func (v *views) fill(p page) (filled, error) {
 
 // enclose draws the layout around the blocks.
 func (v *views) enclose(f filled) (document, error) {
+	if err := v.parse(); err != nil {
+		return document{}, err
+	}
 	f.chooseScripts()
 	var b bytes.Buffer
 	err := v.set.ExecuteTemplate(&b, "layout", f)
