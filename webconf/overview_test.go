@@ -81,6 +81,11 @@ func TestOverview(t *testing.T) {
 		}, "bad: 2 of 4 keys are not usable on any node. 1 key is in no backup.", "warn bad mute warn", "warn warn warn", []string{"slot_closed > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { closeEverywhere(v, "Slot01", "account/alice") },
 			"ok: 2 keys are usable, and 2 are in a deactivated slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
+		"only an offline node has a key, and the others have deactivated its slot": {func(v *situation.Situation) {
+			closeEverywhere(v, "Slot01", "account/alice")
+			takeOffline(v, "node3")
+			v.Coverage[slices.IndexFunc(v.Coverage, func(k coverage.KeyCoverage) bool { return k.Slot == "Slot01" })].Holders = []string{"node3"}
+		}, "bad: 1 of 4 keys is not usable on any node. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline", "note slot_closed"}},
 		"a node never had a slot": {func(v *situation.Situation) {
 			delete(v.State.Slots["Slot01"].Seats, "node3")
 			setPresence(v, "Slot01", coverage.SlotDown, "node3")
@@ -167,6 +172,18 @@ func TestOverviewOfALargeCluster(t *testing.T) {
 	}
 	if len(o.Alerts) != 2 || o.Alerts[1].Text() != "Nodes node50 and node60 are offline." {
 		t.Errorf("alerts: %+v", o.Alerts)
+	}
+}
+
+// A key that is accepted as missing on a node raises no alert, but is not complete.
+func TestOverviewOfAcceptedGap(t *testing.T) {
+	v := plainSituation(3, 1, 2)
+	k := &v.Coverage[0]
+	k.Nodes["node3"], k.Holders, k.Accepted = coverage.Missing, []string{"node1", "node2"}, &cluster.Acceptance{}
+	v.Summary = coverage.Summarize(v.Coverage)
+	o := overview.Of(v, v.Alerts())
+	if tile, copies := o.Tiles[2], o.Slots[0].Copies; tile.Count != 1 || tile.Mark.Word != "1 accepted with gaps" || copies.Mark.Tone == "ok" {
+		t.Errorf("%+v, %+v", tile, copies)
 	}
 }
 

@@ -47,6 +47,7 @@ type tally struct {
 	all      int
 	verified int // seen on each node that is to have it
 	lacking  int // missing or incomplete on such a node
+	accepted int // seen on the others, but missing on some where people have accepted that
 
 	unusable int // on no node, although nobody has deactivated its slot
 	resting  int // only in deactivated slots
@@ -94,15 +95,15 @@ func (s *survey) countKeys() {
 }
 
 // reach says what holds for a key on at least one node of its slot.
-type reach struct{ usable, resting, lacking, unknown bool }
+type reach struct{ usable, resting, lacking, accepted, unknown bool }
 
 func (s *survey) reachOf(k coverage.KeyCoverage) (r reach) {
 	for name, seat := range s.seats[k.Slot] {
 		switch p := k.Nodes[name]; {
 		case p == coverage.LeftOut:
 		case p.Gap():
-			r.lacking = r.lacking || k.Accepted == nil && !k.Leaves()
-		case seat == resting:
+			r.lacking, r.accepted = r.lacking || k.Accepted == nil && !k.Leaves(), k.Accepted != nil
+		case seat == resting && slices.Contains(k.Holders, name):
 			r.resting = true
 		case seat == active && p == coverage.Present:
 			r.usable = true
@@ -119,7 +120,10 @@ func (t *tally) add(k coverage.KeyCoverage, r reach) {
 	switch {
 	case r.lacking:
 		t.lacking++
-	case r.usable && !r.unknown && !r.resting:
+	case !r.usable || r.unknown || r.resting:
+	case r.accepted:
+		t.accepted++
+	default:
 		t.verified++
 	}
 	switch {

@@ -172,8 +172,10 @@ func (s *survey) copiesCell(t *tally) Cell {
 		return Cell{mark(warn, figure), "keys are missing or incomplete on some nodes"}
 	case t.atRisk > 0:
 		return Cell{mark(warn, figure), "keys have only one copy"}
-	case t.verified < t.all:
+	case t.verified+t.accepted < t.all:
 		return Cell{mark(mute, figure), "as last reported; some copies cannot be checked now"}
+	case t.accepted > 0:
+		return Cell{neutral(figure), "keys are accepted as missing on some nodes"}
 	case t.hidden > 0:
 		return Cell{neutral("By HSM"), "only the HSM knows how many copies it keeps"}
 	case t.fewest == 1:

@@ -159,8 +159,8 @@ func (s *survey) keyTile() Tile {
 		t.Mark = mark(bad, fmt.Sprintf("%d missing or incomplete", k.lacking))
 	case k.atRisk > 0:
 		t.Mark = mark(warn, fmt.Sprintf("%d with only one copy", k.atRisk))
-	case k.verified < k.all:
-		t.Mark = mark(mute, fmt.Sprintf("%d cannot be checked now", k.all-k.verified))
+	case k.verified+k.accepted < k.all:
+		t.Mark = mark(mute, fmt.Sprintf("%d cannot be checked now", k.all-k.verified-k.accepted))
 	case s.Summary.Accepted > 0:
 		t.Mark = neutral(fmt.Sprintf("%d accepted with gaps", s.Summary.Accepted))
 	case k.fewest == 1 && k.hidden == 0:
