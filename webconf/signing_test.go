@@ -193,6 +193,7 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 		t.Errorf("after the change: %+v", c)
 	}
 	b.post(path+"/edit", change...).wants(t, http.StatusConflict, testAccount)
+	b.post(path+"/edit", "slot", "code", "uses", cluster.UseOther, "per_minute", "2").wants(t, http.StatusUnprocessableEntity, "may use all keys", "Allow all keys")
 	var changed api.ChangeSigningClientResponse
 	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{cluster.UseOCSP}}, http.StatusOK, &changed)
 	if len(changed.Keys) > 0 || changed.PerMinute != 2 || changed.Token != "" || len(changed.Warnings) != 1 {

@@ -165,6 +165,9 @@ func changeSigningClient(c *call) error {
 	}
 	show := func(c *call, f *form) error { return showClientForm(c, &client, f) }
 	n := readClient(f, c.m.Signing)
+	if f.ok() && len(client.Keys) > 0 && len(n.Keys) == 0 && f.text("all_keys") == "" {
+		f.fail("all_keys", "Without a selected key, the client may use all keys of the slot with these purposes. Select keys, or confirm this. To end its access, revoke it.")
+	}
 	if !f.ok() {
 		return show(c, f)
 	}
