@@ -23,7 +23,7 @@ type offer struct {
 	to     *url.URL
 	from   string
 	slot   string // that a hidden field names
-	marker bool   // a node in the header, which leads to the same page there even if that node has nothing to show
+	marker bool   // a node in the header
 }
 
 // offersOf returns the links and forms of a page that lead to the console.
@@ -98,7 +98,6 @@ func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pag
 		case r.status == http.StatusSeeOther:
 			to, _ := url.Parse(r.location())
 			queue = append(queue, offer{get, to, o.from, "", o.marker})
-		case o.marker && (r.status == http.StatusNotFound || r.status == http.StatusConflict):
 		case r.status != http.StatusOK:
 			t.Errorf("%s: %s links to %s, which answers %d", who, o.from, o.to, r.status)
 		case strings.HasPrefix(r.header.Get("Content-Type"), "text/html") && !strings.HasPrefix(o.to.Path, "/guides"): // their links have their own test

@@ -2,8 +2,10 @@ package webconf
 
 import (
 	"cmp"
+	"net/url"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -22,12 +24,27 @@ func nodeLinks(v *situation.Situation, marks map[string]words.Mark, on, path str
 	var list []nodeLink
 	for _, name := range v.Names() {
 		link := nodeLink{name, paths.Node(name), marks[name], name == cmp.Or(on, v.Node)}
-		if path != "" {
+		if path != "" && canShow(v.State, name, path) {
 			link.URL = v.PageOn(name, path)
 		}
 		list = append(list, link)
 	}
 	return list
+}
+
+// canShow reports whether a node has what the page at a path is about: a slot's token, which most pages need active, or a key on it.
+func canShow(s *cluster.State, node, path string) bool {
+	parts := strings.Split(path, "/")
+	if len(parts) < 4 || parts[1] != "slots" && parts[1] != "coverage" {
+		return true
+	}
+	label, _ := url.PathUnescape(parts[2])
+	seat, seated := s.Slots[label].Seats[node]
+	if parts[1] == "coverage" {
+		_, held := s.Keys[label][node].Keys[parts[3]]
+		return held && seat.State == cluster.Active
+	}
+	return seat.State == cluster.Active || seated && parts[3] == "token"
 }
 
 // counterpart returns the path at which each node has its own version of this page, or of its tab. It is empty if all show the same.
@@ -40,6 +57,8 @@ func (c *call) counterpart(p page) string {
 	switch {
 	case !r.forwards():
 		return ""
+	case r.path == "/hsm/new-module": // its query names a library of one node
+		return "/hsm/modules"
 	case !strings.Contains(r.path, ":id") && !strings.Contains(r.path, ":digest") && !strings.Contains(r.path, ":module"): // these exist on one node
 		return path
 	case c.srv.routeOf(get, p.Nav).forwards():

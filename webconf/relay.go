@@ -86,7 +86,7 @@ func (c *call) relayFile(file *forward.File) error {
 // relayAnswer shows the answer of another node in this node's frame.
 func (c *call) relayAnswer(a forward.Answer, confine forward.Confinement) error {
 	next, speaker := cmp.Or(confine.Link(a.Redirect), "/"), ""
-	if a.Redirect != "" && !strings.HasPrefix(next, confine.Prefix+"/") { // that page does not show which node speaks
+	if a.Redirect != "" { // the next page may be this node's, also after a further redirect
 		speaker = c.on + ": "
 	}
 	for _, text := range forward.Lines(a.Warnings) {

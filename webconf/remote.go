@@ -18,11 +18,11 @@ func remoteRoutes() []route {
 
 // forwardable are the routes that a person who is logged in on another node can use, besides those in selectable: pages that show
 // what only this node knows, and their forms. Root on that node can use them in anybody's name. So never add one that logs in, changes
-// an account, approves, shows a secret, or changes the recovery code, the owner or who rules the cluster.
+// an account, approves, shows a secret, or changes the recovery code, the owner, who rules the cluster, or what opens the node key.
 var forwardable = []string{
 	"GET /hsm", "POST /hsm/reload", "GET /hsm/modules", "GET /hsm/new-module", "POST /hsm/new-module",
 	"GET /hsm/modules/:module", "POST /hsm/modules/:module", "POST /hsm/modules/:module/remove",
-	"GET /protection", "POST /protection",
+	"GET /protection",
 
 	"GET /new-slot", "GET /slots/:label/token", "GET /slots/:label/forget", "POST /slots/:label/forget", "POST /slots/:label/admit",
 	"POST /slots/:label/level", "POST /slots/:label/uses", "POST /slots/:label/rotation",
@@ -70,7 +70,7 @@ var selectable = map[string]selectableForm{
 	"POST /slots/:label/try":           {"Check the code of slot", nil},
 	"POST /slots/:label/test":          {"Test slot", nil},
 	"POST /slots/:label/prepare":       {"Enter the current code of slot", nil},
-	"POST /slots/:label/custody/leave": {"Leave shared mode of slot", []string{"mode"}},
+	"POST /slots/:label/custody/leave": {"Ask the custodians to leave shared mode of slot", []string{"mode"}},
 	"POST /slots/:label/remove":        {"Remove slot", nil},
 	"POST /backups":                    {"Back up now", nil},
 }

@@ -63,7 +63,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 	b.follow(b.post(path, form...)).wants(t, http.StatusOK, "Needs approval", "Import started")
 	holds("second", 1)
 	approve("first")
-	b.follow(b.post(path, form...)).wants(t, http.StatusOK, "Restore keys from a backup slot/first", "Restore keys from a backup slot/second")
+	b.follow(b.post(path, form...)).wants(t, http.StatusOK, "Restore keys from a backup first", "Restore keys from a backup second")
 	holds("first", 1)
 	if s := a.State(); len(s.Approvals) != 2 || len(s.Packages) != 2 {
 		t.Errorf("%d requests and %d packages for two slots", len(s.Approvals), len(s.Packages))

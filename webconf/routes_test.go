@@ -108,7 +108,7 @@ func loggedInPages(t *testing.T, a *appliance) {
 			t.Errorf("%s: %v", r.path, h)
 		}
 		csp := h.Get("Content-Security-Policy")
-		if csp == callPolicy && strings.Contains(got.body, consoleScript) && !strings.Contains(got.body, `type="password"`) {
+		if csp == scriptPolicy && r.path == "/import-key" || csp == callPolicy && strings.Contains(got.body, consoleScript) && !strings.Contains(got.body, `type="password"`) {
 			continue
 		}
 		if !strings.Contains(csp, "default-src 'none'") || strings.Contains(csp, "script-src") || strings.Contains(csp, "unsafe") || !strings.Contains(csp, "frame-ancestors 'none'") {

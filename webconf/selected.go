@@ -41,7 +41,8 @@ func (r route) run(c *call) error {
 	run := kind.newRun(c)
 	local := *c
 	local.answer = &forward.Answer{}
-	run.Results = forward.Each(nodes, func(node string) (forward.Answer, error) {
+	triesCode := sent.Get("old") != "" || sent.Get("code") != "" && r.path != "/new-slot" // which sets it
+	run.Results = forward.Each(nodes, triesCode, func(node string) (forward.Answer, error) {
 		c.patience(uploadTime)
 		if node != here {
 			return c.sendForm(node)

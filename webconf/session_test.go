@@ -24,7 +24,7 @@ func TestLogin(t *testing.T) {
 		t.Fatalf("login: %d to %q", r.status, r.location())
 	}
 	token := r.header.Get("Set-Cookie")
-	b.follow(r).wants(t, http.StatusOK, "PKCS#11 slots", testAccount)
+	b.follow(r).wants(t, http.StatusOK, "No slots yet", testAccount)
 	if again := b.post("/login", "name", testAccount, "password", testPassword); again.header.Get("Set-Cookie") == token || again.header.Get("Set-Cookie") == "" {
 		t.Error("a second login has no new token")
 	}

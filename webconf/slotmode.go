@@ -14,7 +14,7 @@ func offerMode(t situation.Token, all situation.Tokens) nodeOffer {
 	if t.Mode == cluster.Shared {
 		return nodeOffer{Cannot: "needs the custodians"}
 	}
-	if first := sameAs(t, all); first != "" && t.Generated() {
+	if first := sameAs(t, all); first != "" && t.Stored() {
 		return nodeOffer{Note: "same token as " + first}
 	}
 	return nodeOffer{Selected: true}

@@ -58,7 +58,7 @@ func TestRestoreUnderPolicies(t *testing.T) {
 	}
 	b.post("/new-slot", "label", "CA", "mode", "generated").wants(t, http.StatusUnprocessableEntity, "Slot CA was in manual mode before the restore")
 
-	b.get("/signing-clients").wants(t, http.StatusOK, "has suspended build", "Resume")
+	b.get("/signing-clients").wants(t, http.StatusOK, "Suspended by the restore of the cluster", "Resume build")
 	asked := b.post("/signing-clients/resume", "name", "build")
 	b.follow(asked).wants(t, http.StatusOK, "Resume signing client")
 	ute := fresh.browser(t)

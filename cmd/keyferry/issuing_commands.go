@@ -122,7 +122,7 @@ func (a *app) showCertificate(s issuing.Status, err error) error {
 		if len(s.Chain) == 0 {
 			row("Certificate", "none")
 			if s.Waits {
-				row("Certificate needed", "use \"keyferry keys certify\", or \"request\" and \"import-certificate\"")
+				row("Complete this", "use \"keyferry keys certify\", or \"request\" and \"import-certificate\"")
 			}
 			return
 		}

@@ -196,11 +196,12 @@ var writing = map[string]string{
 	"cmd/keyferry createToken":   "as above",
 	"cmd/keyferry writeBundle":   "as above",
 
-	"internal/demo loadSecrets": "the demo",
-	"internal/demo prepareNode": "the demo",
-	"internal/demo Start":       "the demo",
-	"internal/demo run":         "the demo",
-	"internal/demo writeReady":  "the demo",
+	"internal/demo addUsersOfKeys":    "the demo",
+	"internal/demo startBackupServer": "the demo",
+	"internal/demo prepareNode":       "the demo",
+	"internal/demo Start":             "the demo",
+	"internal/demo run":               "the demo",
+	"internal/demo writeJSON":         "the demo",
 
 	"internal/testreport run":  "make test",
 	"internal/packaging write": "make deb",

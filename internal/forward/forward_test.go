@@ -275,9 +275,10 @@ func TestEach(t *testing.T) {
 		{"differ unsure", "refused unknown", ""},
 		{"done wrong done", "done refused skipped", ""},
 		{"wrong done", "refused skipped", "wrong: Wrong.|The code was not tried on the other nodes, so that their tokens count no failed attempt."},
+		{"unsure done", "unknown skipped", ""},
 		{"off off", "offline offline", ""},
 	} {
-		results := Each(strings.Fields(c.nodes), func(node string) (Answer, error) {
+		results := Each(strings.Fields(c.nodes), strings.HasSuffix(c.outcomes, "skipped"), func(node string) (Answer, error) {
 			if node == "off" {
 				return Answer{}, ErrOffline
 			}

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// An Outcome is what became of a form on one node.
+// An Outcome is the result of a form on one node.
 type Outcome string
 
 // Outcomes. Nothing was done after Refused, Offline, Older and Skipped.
@@ -24,7 +24,7 @@ const (
 	Failed  Outcome = "failed"
 	Offline Outcome = "offline"
 	Older   Outcome = "older"
-	Skipped Outcome = "skipped" // after another node's token has refused the code
+	Skipped Outcome = "skipped" // after another node's token has refused the code, or may have
 	Unknown Outcome = "unknown"
 )
 
@@ -98,9 +98,9 @@ func (r *Result) judgeError(a Answer) {
 	}
 }
 
-// Each runs a form on one node after the other, so that each finds what those before it have done. It stops once a token has refused
-// the code: a typing error must not use up an attempt on every token.
-func Each(nodes []string, run func(node string) (Answer, error)) []Result {
+// Each runs a form on one node after the other, so that each finds what those before it have done. If the form tries a code, it stops
+// once a token has refused that, or may have: a typing error must not use up an attempt on every token.
+func Each(nodes []string, triesCode bool, run func(node string) (Answer, error)) []Result {
 	var results []Result
 	stop := false
 	for _, node := range nodes {
@@ -108,7 +108,7 @@ func Each(nodes []string, run func(node string) (Answer, error)) []Result {
 		if !stop {
 			a, err := run(node)
 			r = ResultOf(node, a, err)
-			stop = r.wrongCode
+			stop = r.wrongCode || triesCode && r.Outcome == Unknown
 		}
 		results = append(results, r)
 	}
@@ -139,7 +139,7 @@ func Rejection(results []Result) (form string, list []FieldError) {
 	return form, list
 }
 
-// A Run is a form for selected nodes, with what became of it. It has no secret.
+// A Run is a form for selected nodes, with its results. It has no secret.
 type Run struct {
 	ID      string
 	Account string
