@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/node/backups"
@@ -64,8 +65,8 @@ func showCardRequest(c *call, f *form, holder string) error {
 
 // addCard takes the answer. After a wrong one, there is another request.
 func addCard(c *call) error {
-	f := c.readForm("answer")
-	check, err := c.m.Backups.AddCard(c.Request().Context(), c.actor, []byte(f.text("answer")))
+	f := c.readForm("answer", "answer")
+	check, err := c.m.Backups.AddCard(c.Request().Context(), c.actor, []byte(strings.TrimSpace(f.secret("answer"))))
 	if err != nil {
 		return c.again(f, "answer", err, func(c *call, f *form) error { return showCardRequest(c, f, f.text("holder")) })
 	}
@@ -107,8 +108,8 @@ func removeCard(c *call) error {
 
 // giveCard takes the answer of a card while keys are restored.
 func giveCard(c *call) error {
-	f := c.readForm("card")
-	r, err := c.m.Restores.GiveCard(c.Request().Context(), c.actor, c.Param("id"), []byte(f.text("answer")))
+	f := c.readForm("card", "answer")
+	r, err := c.m.Restores.GiveCard(c.Request().Context(), c.actor, c.Param("id"), []byte(strings.TrimSpace(f.secret("answer"))))
 	if err != nil {
 		return c.again(f, "answer", err, showOpenedBackup)
 	}

@@ -104,8 +104,8 @@ func showDrillCards(c *call, f *form) error {
 
 // giveDrillCard takes the answer of a card. The last one starts the drill.
 func giveDrillCard(c *call) error {
-	f := c.readForm("card")
-	r, err := c.m.Restores.GiveDrillCard(c.Request().Context(), c.actor, c.Param("id"), []byte(f.text("answer")))
+	f := c.readForm("card", "answer")
+	r, err := c.m.Restores.GiveDrillCard(c.Request().Context(), c.actor, c.Param("id"), []byte(strings.TrimSpace(f.secret("answer"))))
 	switch {
 	case err != nil:
 		return c.again(f, "answer", err, showDrillCards)
