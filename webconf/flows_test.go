@@ -113,7 +113,7 @@ func TestSlotForms(t *testing.T) {
 	b.follow(b.post(slot+"/activate", "code", "another code")).wants(t, http.StatusOK, "Slot CA is active on node1.")
 	b.post(slot+"/activate", "code", "another code").wants(t, http.StatusUnprocessableEntity, "is already open")
 	b.post(slot+"/mode", "mode", "generated", "old", "wrong code").wants(t, http.StatusUnprocessableEntity, "is wrong; it was tried once")
-	b.follow(b.post(slot+"/mode", "mode", "generated", "old", "another code")).wants(t, http.StatusOK, "node1 now stores the code of slot CA", "Check or replace code")
+	b.follow(b.post(slot+"/mode", "mode", "generated", "old", "another code")).wants(t, http.StatusOK, "generated mode on node1. The old code has been replaced and no longer works", "Check or replace code")
 	b.post(slot+"/deactivate").wants(t, http.StatusUnprocessableEntity, "switch it to manual mode first")
 	b.follow(b.post(slot+"/try")).wants(t, http.StatusOK, "accepts the stored code")
 	b.follow(b.post(slot+"/test")).wants(t, http.StatusOK, "Private keys of slot CA can be copied to node1 and from it.")

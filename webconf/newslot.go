@@ -74,7 +74,7 @@ func offerNewSlot(s *situation.Situation, label, node string) nodeOffer {
 	if _, has := s.State.Slots[label].Seats[node]; has {
 		return nodeOffer{Note: "has this slot"}
 	}
-	return nodeOffer{Selected: node == s.Node || s.Seen[node].Answers}
+	return nodeOffer{Selected: true} // also if it is offline, so that the results show what is left to do
 }
 
 // newSlotFormView proposes the mode that the other nodes have, where the slot is there already. The code and the keys of a

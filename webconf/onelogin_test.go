@@ -53,7 +53,7 @@ func TestOneLogin(t *testing.T) {
 		name string
 		run  func(*testing.T)
 	}{
-		{"selected nodes", o.selectedNodes}, {"wrong code", o.wrongCode}, {"pages", o.pages}, {"packages", o.packages}, {"backups", o.backups}, {"policy", o.policy},
+		{"selected nodes", o.selectedNodes}, {"wrong code", o.wrongCode}, {"mixed modes", o.mixedModes}, {"pages", o.pages}, {"packages", o.packages}, {"backups", o.backups}, {"policy", o.policy},
 		{"logins", o.logins}, {"refusing nodes", o.refusingNodes}, {"permissions", o.permissions}, {"hostile node", o.hostileNode}, {"offline and removed", o.offline},
 	} {
 		t.Run(step.name, func(t *testing.T) { o.alice.t = t; step.run(t) })
@@ -145,6 +145,24 @@ func (o oneLogin) wrongCode(t *testing.T) {
 	o.alice.follow(send("activate", all, "code", testCode)).wants(t, http.StatusOK, "Done on 3 of 3 nodes")
 }
 
+func (o oneLogin) mixedModes(t *testing.T) {
+	const page = "/slots/payments/mode"
+	send := func(fields ...string) reply {
+		return o.alice.post(page, selecting("mode", page, "node1 node2 node3", fields...)...)
+	}
+	o.alice.follow(o.alice.post("/on/node2"+page, "mode", cluster.Generated, "old", testCode)).wants(t, http.StatusOK, "no longer works")
+	send("mode", cluster.Manual, "new", "x", "again", "x").wants(t, http.StatusUnprocessableEntity, "node2: ")
+	results := o.alice.follow(send("mode", cluster.Manual, "new", testCode, "again", testCode))
+	results.wants(t, http.StatusOK, "Done on 1 of 3 nodes (2 needed no change)", "node1 No change needed", "node2 Done", "node3 No change needed",
+		"keeps its own code. The new code that you entered was not set there.")
+	if againLink.MatchString(results.body) {
+		t.Error("a node that needs no change counts as remaining")
+	}
+	for _, alone := range []string{page, "/on/node2" + page} {
+		o.alice.post(alone, "mode", cluster.Manual, "new", testCode, "again", testCode).wants(t, http.StatusUnprocessableEntity, "is already in manual mode")
+	}
+}
+
 var (
 	mainPart   = regexp.MustCompile(`(?s)<h1.*</main>`)
 	formAction = regexp.MustCompile(`action="([^"]*)"`)
@@ -168,6 +186,9 @@ func (o oneLogin) pages(t *testing.T) {
 		}
 		got.wants(t, http.StatusOK, "on node2")
 		shown := mainPart.FindString(got.body)
+		if title, _, _ := strings.Cut(shown, "</h1>"); strings.Count(title, "node2") != 1 {
+			t.Errorf("%s does not name the node once: %s", page, title)
+		}
 		drawn, err := o.ask(t, o.one.State().Accounts[testAccount], get, page)
 		if err != nil || drawn.Page == nil {
 			t.Fatalf("%s: %+v, %v", page, drawn, err)
@@ -252,13 +273,18 @@ func (o oneLogin) backups(t *testing.T) {
 func (o oneLogin) policy(t *testing.T) {
 	carol := o.one.colleague(t, "carol", cluster.RoleGrant{Role: cluster.SecurityOfficer})
 	o.apply(t, &cluster.SetPolicy{Act: "slot.create", Needs: 1, Role: cluster.SecurityOfficer})
-	o.alice.follow(o.alice.post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "vault", "mode", cluster.Generated)...)).
-		wants(t, http.StatusOK, "Done on 0 of 2 nodes", "node1 Waiting for approval", "node2 Waiting for approval")
+	results := o.alice.post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "vault", "mode", cluster.Generated)...)
+	o.alice.follow(results).wants(t, http.StatusOK, "Done on 0 of 2 nodes", "node1 Waiting for approval", "node2 Waiting for approval", "one form runs")
 	request := o.alice.post("/on/node2/new-slot", "label", "vault", "mode", cluster.Generated).location()
 	if _, created := o.two.State().Slots["vault"]; created || !strings.HasPrefix(request, "/approvals/") {
 		t.Fatalf("the policy does not hold: %s", request)
 	}
 	carol.approves(request)
+	rejected := o.alice.post("/new-slot", "label", "vault", "mode", cluster.Generated).location()
+	carol.follow(carol.post(rejected+"/reject", "reason", "not here")).wants(t, http.StatusOK, "Rejected by carol")
+	decided := o.alice.follow(results)
+	decided.wants(t, http.StatusOK, "node1 Rejected", "node2 Approved: ready to run")
+	decided.has(t, `&amp;on=node2">Run on the approved nodes`, `&amp;on=node1">Try again`)
 	repeat := paths.On("node2", "/repeat/"+path.Base(request))
 	o.alice.get(request).has(t, `href="`+repeat+`"`)
 	o.alice.get(repeat).has(t, `action="/on/node2/new-slot"`, `name="label" value="vault"`)
@@ -266,6 +292,8 @@ func (o oneLogin) policy(t *testing.T) {
 		t.Errorf("somebody else is led to %q", to)
 	}
 	o.alice.follow(o.alice.post("/on/node2/new-slot", "label", "vault", "mode", cluster.Generated)).wants(t, http.StatusOK, "ready on node2")
+	o.alice.follow(results).wants(t, http.StatusOK, "node2 Approved and run")
+	o.alice.get(request).wants(t, http.StatusOK, "Done by alice.", "(you) for node2")
 	carol.approves(o.alice.post("/policies/remove", "act", "slot.create").location())
 }
 
@@ -396,6 +424,8 @@ func (o oneLogin) offline(t *testing.T) {
 	down.wants(t, http.StatusServiceUnavailable, "node3 does not answer node1, so nothing was done there.")
 	down.has(t, `href="`+o.three.site.URL+`/hsm"`)
 
+	eventually(t, "the form shows that node3 is offline", func() bool { return strings.Contains(o.alice.get("/new-slot").text(), "node2 node3 offline") })
+	o.alice.get("/new-slot").has(t, `value="node3" checked`)
 	results := o.alice.follow(o.alice.post("/new-slot", selecting("slot", "/new-slot", "node2 node3", "label", "later", "mode", cluster.Manual, "code", testCode, "again", testCode)...))
 	results.wants(t, http.StatusOK, "Done on 1 of 2 nodes", "node3 Offline")
 	link := againLink.FindStringSubmatch(results.body)

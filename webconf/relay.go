@@ -115,7 +115,7 @@ func (c *call) relayAnswer(a forward.Answer, confine forward.Confinement) error 
 
 // confined returns what this node shows of another node's page.
 func (c *call) confined(from *forward.Page, confine forward.Confinement) filled {
-	p := page{Name: from.Name, Title: from.Title, Nav: from.Nav, Guide: from.Guide, Form: &form{Name: from.Form}}
+	p := page{Name: from.Name, Title: withoutNode(from.Title, c.on), Nav: from.Nav, Guide: from.Guide, Form: &form{Name: from.Form}}
 	if c.Request().Method == get {
 		p.Live, p.Refresh = from.Live, max(0, from.Refresh)
 	}
@@ -130,6 +130,11 @@ func (c *call) confined(from *forward.Page, confine forward.Confinement) filled 
 	}
 	p.frame = c.frame(p)
 	return filled{page: p, Lead: confine.HTML(from.Lead), Actions: confine.HTML(from.Actions), Content: confine.HTML(from.Content)}
+}
+
+// withoutNode shortens a title such as "Jobs on node2", because the frame adds the node to each page of another node.
+func withoutNode(title, node string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(title, " on "+node), " of "+node)
 }
 
 // notRelayed explains why there is no answer from another node.

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // An act on an HSM that others have approved is done by its author, once, exactly as it was asked for. So the form that
@@ -83,6 +84,17 @@ func newRequestView(v *situation.Situation, a approvals.View, form keptForm) req
 		r.Send, r.Fields = form.path, form.fields
 	}
 	return r
+}
+
+// Ending is the Result of the request, with the person named as on other pages.
+func (r requestView) Ending() string {
+	for _, how := range []string{"done by ", "rejected by ", "withdrawn by "} {
+		if by, found := strings.CutPrefix(r.Result, how); found {
+			end := strings.IndexAny(by+" ", " :,")
+			return how + words.ByWord(by[:end]) + by[end:]
+		}
+	}
+	return r.Result
 }
 
 // repeatPage offers the kept form of a request to its author, who may be logged in on another node.

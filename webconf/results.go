@@ -5,20 +5,25 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
 type resultsView struct {
-	Run    forward.Run
-	Rows   []resultRow
-	Done   int
-	Again  string // the form, with the remaining nodes
-	Next   string // where the action leads
-	Single bool   // it is about one page or form under /on/NODE/
+	Run       forward.Run
+	Rows      []resultRow
+	Done      int
+	Unchanged int
+	Asked     bool   // some requests wait for approval, or have it
+	Approved  string // the form, with the nodes whose requests are approved
+	Again     string // the form, with the other remaining nodes
+	Next      string // where the action leads
+	Single    bool   // it is about one page or form under /on/NODE/
 }
 
 // A resultRow is what became of a form on one node.
@@ -36,22 +41,61 @@ func resultsPage(c *call) error {
 		return httperr.NotFound("these results are no longer kept: the audit log shows what was done")
 	}
 	v := resultsView{Run: run}
-	if nodes := run.Remaining(); len(nodes) > 0 {
-		v.Again = formAgain(run, nodes)
-	}
+	var approved []string
+	remaining := run.Remaining()
 	path, _, _ := strings.Cut(run.Page, "?")
 	for _, r := range run.Results {
 		row := newResultRow(c.look(), r, cmp.Or(run.Page, "/"))
 		if strings.HasPrefix(row.Link.Path, paths.On(r.Node, "/")) && !c.srv.routeOf(get, path).forwards() {
 			row.Link = crumb{} // only this node shows that form
 		}
-		v.Rows = append(v.Rows, row)
-		if r.Outcome == forward.Done {
+		switch r.Outcome {
+		case forward.Done:
 			v.Done++
 			v.Next = cmp.Or(v.Next, localPath(r.Next))
+		case forward.Unchanged:
+			v.Unchanged++
+		case forward.Waiting:
+			a, err := c.m.Approvals.Get(c.actor, r.Next)
+			if err != nil {
+				row.Mark, row.Lines = words.Mark{Tone: "mute", Icon: "unknown", Word: "Request not found"}, []string{words.Sentence(err.Error())}
+				break
+			}
+			open := row.follow(a)
+			if a.Ready() {
+				approved = append(approved, r.Node)
+			}
+			if v.Asked = v.Asked || open; open || a.State == cluster.ApprovalUsed {
+				remaining = slices.DeleteFunc(remaining, func(node string) bool { return node == r.Node })
+			}
 		}
+		v.Rows = append(v.Rows, row)
 	}
-	return c.show(resultsOf(run.Title, v))
+	if len(approved) > 0 {
+		v.Approved = formAgain(run, approved)
+	}
+	if len(remaining) > 0 {
+		v.Again = formAgain(run, remaining)
+	}
+	p := resultsOf(run.Title, v)
+	p.Live = v.Asked
+	return c.show(p)
+}
+
+// follow shows the current state of the request that a node has made, and reports whether that request can still be used.
+func (row *resultRow) follow(a approvals.View) (open bool) {
+	switch {
+	case a.Ready():
+		row.Mark, row.Lines = approvalMark(a), []string{"Send the form again to run it."}
+		return true
+	case a.State == cluster.ApprovalWaiting && a.Stalled == "":
+		return true
+	case a.State == cluster.ApprovalUsed: // when the action begins, so it may still have failed
+		row.Mark, row.Lines = words.Mark{Tone: "mute", Icon: "info", Word: "Approved and run"}, []string{"The audit log shows the outcome."}
+	default:
+		row.Mark, row.Lines = approvalMark(a), []string{words.Sentence(cmp.Or(a.Stalled, "nothing was done there"))}
+	}
+	return false
 }
 
 // newResultRow puts a result into words. page is the one that was asked for, or has the form.
@@ -71,6 +115,8 @@ func newResultRow(s *situation.Situation, r forward.Result, page string) resultR
 	switch r.Outcome {
 	case forward.Done:
 		row.Mark, row.Link = words.Mark{Tone: "ok", Icon: "ok", Word: "Done"}, crumb{}
+	case forward.Unchanged:
+		row.Mark, row.Link = words.Mark{Tone: "mute", Icon: "info", Word: "No change needed"}, crumb{}
 	case forward.Waiting:
 		row.Mark, row.Link = words.Mark{Tone: "warn", Icon: "wait", Word: "Waiting for approval"}, crumb{"Show request", paths.Approval(r.Next)}
 	case forward.Refused:

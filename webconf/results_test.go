@@ -7,8 +7,8 @@ import (
 
 // oneLoginPages are the results of a form with each outcome, and the form of an approved request.
 func oneLoginPages(v *situation.Situation, text string) []page {
-	all := resultsView{Run: forward.Run{Time: v.Now}, Done: 1, Again: "/new-slot"}
-	for _, o := range []forward.Outcome{forward.Done, forward.Waiting, forward.Refused, forward.Failed, forward.Offline, forward.Older, forward.Skipped, forward.Unknown} {
+	all := resultsView{Run: forward.Run{Time: v.Now}, Done: 1, Unchanged: 1, Asked: true, Approved: "/new-slot", Again: "/new-slot"}
+	for _, o := range []forward.Outcome{forward.Done, forward.Unchanged, forward.Waiting, forward.Refused, forward.Failed, forward.Offline, forward.Older, forward.Skipped, forward.Unknown} {
 		all.Rows = append(all.Rows, newResultRow(v, forward.Result{Node: "node2", Outcome: o, Lines: []string{text}, Warnings: []string{text}, Next: "1"}, "/"))
 	}
 	return []page{

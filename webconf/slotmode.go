@@ -2,6 +2,7 @@ package webconf
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -86,10 +87,13 @@ func setMode(c *call) error {
 			return "", err
 		}
 		mode, old := f.text("mode"), f.fullCode("old")
-		done := fmt.Sprintf("%s now stores the code of slot %s and activates the slot automatically after every restart.", c.m.Name(), label)
+		done := fmt.Sprintf("Node %s now stores the code of slot %s and activates the slot automatically after every restart.", c.m.Name(), label)
 		switch mode {
 		case "":
 			f.fail("mode", "Choose an authentication mode.")
+		case cluster.Generated:
+			done = fmt.Sprintf("Slot %s is now in generated mode on %s. The old code has been replaced and no longer works. "+
+				"Only the node has the new code, and it activates the slot automatically after every restart.", label, c.m.Name())
 		case cluster.Manual:
 			done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted the old code.", label, c.m.Name())
 			if here.Kept && f.secret("new") == "" {
@@ -103,6 +107,14 @@ func setMode(c *call) error {
 		if !f.ok() {
 			return "", nil
 		}
-		return done, c.m.Slots.SetMode(ctx, c.actor, label, mode, old, f.code("new"))
+		unchanged := fmt.Sprintf("Slot %s was already in %s mode on %s. The node keeps its own code.", label, mode, c.m.Name())
+		if mode == cluster.Manual && f.secret("new") != "" {
+			unchanged += " The new code that you entered was not set there."
+		}
+		err = c.m.Slots.SetMode(ctx, c.actor, label, mode, old, f.code("new"))
+		if same, _ := errors.AsType[slots.SameModeError](err); same.Settled && c.answer != nil {
+			c.answer.Unchanged = unchanged // only a page of results shows this in place of the refusal
+		}
+		return done, err
 	})
 }

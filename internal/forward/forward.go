@@ -86,6 +86,7 @@ type Answer struct {
 	Approval  string `json:"approval,omitempty"`   // ID of the request for which the action waits
 	WrongCode bool   `json:"wrong_code,omitempty"` // a token has counted a failed attempt
 	Uncertain bool   `json:"uncertain,omitempty"`  // in spite of the error, the action may have been carried out
+	Unchanged string `json:"unchanged,omitempty"`  // says that the node has refused only because it already is as the form asks
 }
 
 // A Page is a page without its frame.

@@ -16,16 +16,17 @@ import (
 // An Outcome is the result of a form on one node.
 type Outcome string
 
-// Outcomes. Nothing was done after Refused, Offline, Older and Skipped.
+// Outcomes. Nothing was done after Unchanged, Refused, Offline, Older and Skipped.
 const (
-	Done    Outcome = "done"
-	Waiting Outcome = "waiting" // for approval
-	Refused Outcome = "refused"
-	Failed  Outcome = "failed"
-	Offline Outcome = "offline"
-	Older   Outcome = "older"
-	Skipped Outcome = "skipped" // after another node's token has refused the code, or may have
-	Unknown Outcome = "unknown"
+	Done      Outcome = "done"
+	Unchanged Outcome = "unchanged" // the node already was as the form asks
+	Waiting   Outcome = "waiting"   // for approval
+	Refused   Outcome = "refused"
+	Failed    Outcome = "failed"
+	Offline   Outcome = "offline"
+	Older     Outcome = "older"
+	Skipped   Outcome = "skipped" // after another node's token has refused the code, or may have
+	Unknown   Outcome = "unknown"
 )
 
 // A Result is an Outcome with what the node has said about it.
@@ -70,6 +71,8 @@ func ResultOf(node string, a Answer, err error) Result {
 	case err != nil:
 	case a.Approval != "":
 		r.Outcome, r.Next = Waiting, acts.Line(a.Approval)
+	case a.Unchanged != "":
+		r.Outcome, r.Lines = Unchanged, Lines([]string{a.Unchanged})
 	case a.Redirect != "":
 		r.Outcome, r.Next, r.Lines = Done, acts.Line(a.Redirect), Lines(a.Notes)
 	case a.Status >= http.StatusBadRequest:
@@ -115,10 +118,12 @@ func Each(nodes []string, triesCode bool, run func(node string) (Answer, error))
 	return results
 }
 
-// Rejection returns the name of the form and its errors, if every node that has seen it has sent it back. An error that not all
+// Rejection returns the name of the form and its errors, if every node that had something to do has sent it back. An error that not all
 // selected nodes have found begins with the name of its node.
 func Rejection(results []Result) (form string, list []FieldError) {
-	tried := slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return r.Outcome == Offline || r.Outcome == Older || r.Outcome == Skipped })
+	tried := slices.DeleteFunc(slices.Clone(results), func(r Result) bool {
+		return slices.Contains([]Outcome{Unchanged, Offline, Older, Skipped}, r.Outcome)
+	})
 	for _, r := range tried {
 		if len(r.errors) == 0 {
 			return "", nil
@@ -157,7 +162,7 @@ type Run struct {
 func (r Run) Remaining() []string {
 	var nodes []string
 	for _, result := range r.Results {
-		if result.Outcome != Done && result.Outcome != Unknown {
+		if result.Outcome != Done && result.Outcome != Unchanged && result.Outcome != Unknown {
 			nodes = append(nodes, result.Node)
 		}
 	}

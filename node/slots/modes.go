@@ -2,6 +2,7 @@ package slots
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -62,6 +63,16 @@ func (s *changer) changeManual(ctx context.Context, t *seat, old, code []byte) e
 	return nil
 }
 
+// A SameModeError is the refusal to switch a slot to the mode that it has.
+type SameModeError struct {
+	Slot, Mode string
+	Settled    bool // no unfinished change of the code can still alter the mode
+}
+
+func (e SameModeError) Error() string {
+	return fmt.Sprintf("slot %q is already in %s mode", e.Slot, e.Mode)
+}
+
 // SetMode switches who holds the code of a slot. To generated mode, old is the present code and code is
 // ignored; a slot that is in generated mode already gets another generated code, where its stored one was
 // refused. To manual mode, code is the one people chose; old is needed only where the stored code is not
@@ -95,7 +106,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. If another program has changed the code of the token, enter its current code", label)
 	}
 	if rec.Mode == mode && !rec.keeps() && !(mode == cluster.Generated && rec.Refused) {
-		return acts.Refuse("slot %q is already in %s mode", label, mode)
+		return acts.Refusing(SameModeError{Slot: label, Mode: mode, Settled: rec.Pending == nil})
 	}
 	if mode == cluster.Manual {
 		if err := tokens.CheckCode(code, rec.MinCode, rec.MaxCode); err != nil {
