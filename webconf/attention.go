@@ -98,15 +98,12 @@ func newAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView 
 
 func newAlertView(a situation.Alert) alertView {
 	view := alertView{Problem: a.Causes[0], Effects: newProblemList(a.Effects)}
-	view.Severity, view.Text = a.Severity, a.Text()
+	view.Severity, view.Text, view.Remedy = a.Severity, a.Text(), a.Remedy()
 	if len(a.Causes) == 1 {
 		return view
 	}
 	causes := slices.Clone(a.Causes)
 	for _, p := range causes {
-		if p.Remedy != view.Remedy {
-			view.Remedy = ""
-		}
 		if p.Path != view.Path {
 			view.Path = ""
 		}

@@ -20,7 +20,7 @@ type nodeView struct {
 	Modules  []nodeModule
 	Apps     []nodeApp
 	Base     string      // before the paths of the pages that the node itself shows
-	Alerts   []alertView // in which it has a part
+	Alerts   []alertView // the reasons for its mark
 	Alone    bool        // it is the only node
 
 	Fingerprint string // of its TLS certificate; known only for this node
@@ -72,10 +72,8 @@ func newNodeView(s *situation.Situation, name string, report hsms.Report, curren
 	v := nodeView{nodeRow: newNodeRow(s, s.State.Nodes[name]), Reported: report.Time, Base: s.PageOn(name, ""), Alone: len(s.State.Nodes) == 1}
 	alerts := s.Alerts()
 	v.Health = s.NodeMarks(alerts)[name]
-	for _, a := range counted(alerts) {
-		if slices.ContainsFunc(situation.Separate(a.Problems()), func(p situation.Problem) bool { return p.Node == name }) {
-			v.Alerts = append(v.Alerts, newAlertView(a))
-		}
+	for _, a := range s.AlertsOf(name, alerts) {
+		v.Alerts = append(v.Alerts, newAlertView(a))
 	}
 	if uptime, ok := v.Seen.Uptime(); ok {
 		v.Started = v.Seen.Last.Add(-uptime)

@@ -68,7 +68,7 @@ func TestOverview(t *testing.T) {
 		"offline, with late backups": {func(v *situation.Situation) {
 			takeOffline(v, "node3")
 			v.State.Backup.Runs["node3"][0].Good = v.Now.Add(-5 * 24 * time.Hour)
-		}, "warn: All 4 keys are usable, but not on every node. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline > backup_fails"}},
+		}, "warn: All 4 keys are usable, but not confirmed on some nodes. All are backed up.", "bad warn mute ok", "ok ok bad", []string{"node_offline > backup_fails"}},
 		"no majority": {func(v *situation.Situation) { takeOffline(v, "node2", "node3"); v.Status.Quorum = false },
 			"bad: It is not known whether all keys are usable and backed up.", "bad warn mute mute", "bad bad bad", []string{"no_majority > node_offline node_offline"}},
 		"no majority, though all answer": {func(v *situation.Situation) { v.Status.Quorum = false },
@@ -89,12 +89,12 @@ func TestOverview(t *testing.T) {
 		"a node never had a slot": {func(v *situation.Situation) {
 			delete(v.State.Slots["Slot01"].Seats, "node3")
 			setPresence(v, "Slot01", coverage.SlotDown, "node3")
-		}, "ok: " + healthy, "ok ok ok ok", "ok ok ok", nil},
+		}, "ok: " + healthy, "ok mute ok ok", "ok ok ok", nil},
 		"keys await release": {func(v *situation.Situation) {
 			k := v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
 			v.Waiting = []keysync.Waiting{{Slot: k.Slot, Releases: []keysync.WaitingKey{{Key: k.Key, Nodes: []string{"node2"}}}}}
-		}, "bad: All 4 keys are usable, but 1 not on every node. All are backed up.", "warn ok bad ok", "ok warn ok", []string{"keys_await_release > keys_missing"}},
+		}, "bad: All 4 keys are usable, but 1 is missing on some nodes. All are backed up.", "warn ok bad ok", "ok warn ok", []string{"keys_await_release > keys_missing"}},
 		"modules stopped here and there": {func(v *situation.Situation) {
 			v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}
 			changeHealth(v, "node2", func(s *acts.Seen) {
@@ -103,7 +103,7 @@ func TestOverview(t *testing.T) {
 			seat := v.State.Slots["Slot01"].Seats["node2"]
 			seat.State = cluster.Broken
 			v.State.Slots["Slot01"].Seats["node2"] = seat
-		}, "bad: All 4 keys are usable, but 2 not on every node. All are backed up.", "bad warn mute ok", "bad bad ok", []string{"module_down module_down > slot_broken admin_token_closed"}},
+		}, "bad: All 4 keys are usable, but 2 are not confirmed on some nodes. All are backed up.", "bad warn mute ok", "bad bad ok", []string{"module_down module_down > slot_broken admin_token_closed"}},
 		"another node reports damage": {func(v *situation.Situation) {
 			changeHealth(v, "node2", func(s *acts.Seen) {
 				s.Health.Findings.List = []acts.Finding{{ID: "1", Kind: "audit_damaged", Node: "node2", Severity: situation.Bad, Text: "damage"}}

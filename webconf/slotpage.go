@@ -141,7 +141,7 @@ func newSlotView(s *situation.Situation, label string, r listing.Request) (slotV
 	}
 	for i := range s.Coverage {
 		if k := &s.Coverage[i]; k.Slot == label {
-			if v.add(k); v.Keys <= slotKeys {
+			if v.add(s, k); v.Keys <= slotKeys {
 				v.SomeKeys = append(v.SomeKeys, k.Key)
 			}
 		}

@@ -27,12 +27,12 @@ type slotRow struct {
 
 type keyCount struct {
 	Keys int // on any node
-	Gaps int // of these, keys that are not known to be on all nodes
+	Gaps int // of these, keys that are not known to be on all nodes that have the slot
 }
 
-func (n *keyCount) add(k *coverage.KeyCoverage) {
+func (n *keyCount) add(s *situation.Situation, k *coverage.KeyCoverage) {
 	n.Keys++
-	if !k.Complete() && k.Accepted == nil {
+	if k.Accepted == nil && (k.Lacks() || k.Incomplete() || s.Unconfirmed(k)) {
 		n.Gaps++
 	}
 }
@@ -82,7 +82,7 @@ func newSlotsView(s *situation.Situation, r listing.Request) slotsView {
 	for i := range s.Coverage {
 		k := &s.Coverage[i]
 		n := counts[k.Slot]
-		n.add(k)
+		n.add(s, k)
 		counts[k.Slot] = n
 	}
 	var rows []slotRow

@@ -23,7 +23,6 @@ type syncView struct {
 	Waiting  int  // keys that wait for a person
 	Largest  int  // bytes of a file that can be a package
 	Single   bool // the cluster has no other node
-	Relayed  bool // the person is logged in on another node, so forms can go only to this one
 }
 
 // An uploadTarget is a node to which a package can be uploaded.
@@ -64,7 +63,7 @@ func syncPageOf(v syncView, f *form) page {
 }
 
 func newSyncView(s *situation.Situation, kept []coverage.Staged, r listing.Request, relayed bool) syncView {
-	v := syncView{Largest: syncpkg.MaxHead + syncpkg.MaxBody, Single: len(s.State.Nodes) == 1, Relayed: relayed, Settled: true}
+	v := syncView{Largest: syncpkg.MaxHead + syncpkg.MaxBody, Single: len(s.State.Nodes) == 1, Settled: true}
 	slots, needs := s.Copies(), map[string]bool{}
 	for _, slot := range slots {
 		v.Settled = v.Settled && slot.Missing+slot.Incomplete+slot.Unknown+slot.Accepted == 0

@@ -44,10 +44,15 @@ func (s *survey) readSeats() {
 
 // A tally counts keys. Nodes that do not have a key's slot are left out.
 type tally struct {
-	all      int
-	verified int // seen on each node that is to have it
-	lacking  int // missing or incomplete on such a node
-	accepted int // seen on the others, but missing on some where people have accepted that
+	all int
+
+	// Each key is in one of these.
+	missing     int // on a node that is to have it
+	incomplete  int // on such a node
+	unconfirmed int // a node is offline, or the slot is closed there
+	unchecked   int // the slot is deactivated on a node
+	accepted    int // seen on the others, but missing on some where people have accepted that
+	verified    int // seen on each node that is to have it
 
 	unusable int // on no node, although nobody has deactivated its slot
 	resting  int // only in deactivated slots
@@ -58,6 +63,21 @@ type tally struct {
 	hidden int // of which only the HSM knows the copies
 
 	backups map[backedup.Status]int
+}
+
+// A share is how many keys or slots are in one state.
+type share struct {
+	count int
+	state string
+}
+
+// faults returns the states that the verdict names, if keys are in them.
+func (t *tally) faults() []share {
+	return occupied(share{t.missing, "missing"}, share{t.incomplete, "incomplete"}, share{t.unconfirmed, "not confirmed"})
+}
+
+func occupied(shares ...share) []share {
+	return slices.DeleteFunc(shares, func(s share) bool { return s.count == 0 })
 }
 
 func (t *tally) judged() (n int) {
@@ -95,20 +115,20 @@ func (s *survey) countKeys() {
 }
 
 // reach says what holds for a key on at least one node of its slot.
-type reach struct{ usable, resting, lacking, accepted, unknown bool }
+type reach struct{ usable, resting, missing, incomplete, accepted, unknown bool }
 
 func (s *survey) reachOf(k coverage.KeyCoverage) (r reach) {
 	for name, seat := range s.seats[k.Slot] {
 		switch p := k.Nodes[name]; {
 		case p == coverage.LeftOut:
 		case p.Gap():
-			r.lacking, r.accepted = r.lacking || k.Accepted == nil && !k.Leaves(), k.Accepted != nil
+			r.missing, r.accepted = k.Accepted == nil && !k.Leaves(), k.Accepted != nil
 		case seat == resting && slices.Contains(k.Holders, name):
 			r.resting = true
 		case seat == active && p == coverage.Present:
 			r.usable = true
 		case seat == active && p == coverage.Incomplete:
-			r.usable, r.lacking = true, true
+			r.usable, r.incomplete = true, true
 		default:
 			r.unknown = true
 		}
@@ -118,9 +138,14 @@ func (s *survey) reachOf(k coverage.KeyCoverage) (r reach) {
 
 func (t *tally) add(k coverage.KeyCoverage, r reach) {
 	switch {
-	case r.lacking:
-		t.lacking++
-	case !r.usable || r.unknown || r.resting:
+	case r.missing:
+		t.missing++
+	case r.incomplete:
+		t.incomplete++
+	case r.unknown || !r.usable && !r.resting:
+		t.unconfirmed++
+	case r.resting:
+		t.unchecked++
 	case r.accepted:
 		t.accepted++
 	default:
@@ -131,7 +156,7 @@ func (t *tally) add(k coverage.KeyCoverage, r reach) {
 		t.resting++
 	case !r.usable:
 		t.unusable++
-	case r.lacking || r.unknown:
+	case r.missing || r.incomplete || r.unknown:
 		t.partly++
 	}
 	if k.Hidden {

@@ -59,7 +59,8 @@ type Node struct {
 // A Slot is a row of the table of slots.
 type Slot struct {
 	Label            string
-	Mode             string // empty if the nodes differ
+	Mode             string              // empty if the nodes differ
+	Absent           situation.SomeNodes // that do not have the slot, which may be intended
 	Keys             int
 	Active           Cell
 	Copies, BackedUp Cell
@@ -72,6 +73,9 @@ type Cell struct {
 	words.Mark
 	Meaning string
 }
+
+// Mixed reports whether the nodes have the slot in different authentication modes.
+func (s Slot) Mixed() bool { return s.Mode == "" && s.seats > 0 }
 
 func (s Slot) tone() string { return worse(s.Active.Tone, worse(s.Copies.Tone, s.BackedUp.Tone)) }
 
@@ -132,6 +136,9 @@ func (s *survey) slotRows() (list []Slot) {
 	for _, label := range s.SlotLabels() {
 		t := s.bySlot[label]
 		row := Slot{Label: label, Mode: s.modes[label], Keys: t.all, seats: len(s.seats[label])}
+		if row.seats > 0 {
+			row.Absent = slices.DeleteFunc(s.Names(), func(name string) bool { _, has := s.seats[label][name]; return has })
+		}
 		for _, state := range s.seats[label] {
 			switch state {
 			case active:
@@ -143,7 +150,12 @@ func (s *survey) slotRows() (list []Slot) {
 		row.Active, row.Copies, row.BackedUp = s.activeCell(row), s.copiesCell(t), s.backupCell(t)
 		list = append(list, row)
 	}
-	trouble := func(s Slot) int { return max(badness(s.tone()), badness(mute)) }
+	trouble := func(s Slot) int {
+		if s.Mixed() {
+			return max(badness(s.tone()), badness(mute))
+		}
+		return badness(s.tone())
+	}
 	slices.SortStableFunc(list, func(a, b Slot) int { return cmp.Compare(trouble(b), trouble(a)) })
 	return list
 }
@@ -153,8 +165,10 @@ func (s *survey) activeCell(row Slot) Cell {
 	switch {
 	case row.seats == 0:
 		return Cell{mark(warn, "No node"), "no node has this slot"}
+	case row.activeOn == row.seats && len(row.Absent) > 0:
+		return Cell{neutral(figure), "active on the nodes that have it"}
 	case row.activeOn == row.seats:
-		return s.cell(mark(ok, figure), "active on all its nodes")
+		return s.cell(mark(ok, figure), "active on all nodes")
 	case row.activeOn+row.resting == row.seats:
 		return Cell{neutral(figure), "deactivated on purpose"}
 	case row.activeOn == 0 && row.resting == 0:
@@ -168,7 +182,7 @@ func (s *survey) copiesCell(t *tally) Cell {
 	switch {
 	case t.all == 0:
 		return Cell{}
-	case t.lacking > 0:
+	case t.missing+t.incomplete > 0:
 		return Cell{mark(warn, figure), "keys are missing or incomplete on some nodes"}
 	case t.atRisk > 0:
 		return Cell{mark(warn, figure), "keys have only one copy"}

@@ -59,12 +59,15 @@ func (s *survey) keyVerdict() words.Mark {
 	case t.partly == 0 && backups.Word == "":
 		return mark(ok, all+" usable and backed up.")
 	}
-	switch {
-	case t.partly == 0 || t.unusable > 0:
-	case t.partly == t.all-t.resting:
-		use = mark(warn, usable+", but not on every node.")
-	default:
-		use = mark(warn, fmt.Sprintf("%s, but %d not on every node.", usable, t.partly))
+	if t.partly > 0 && t.unusable == 0 {
+		var faults []string
+		for _, f := range t.faults() {
+			if f.count < t.all {
+				f.state = fmt.Sprintf("%d %s %s", f.count, words.Are(f.count), f.state)
+			}
+			faults = append(faults, f.state)
+		}
+		use = mark(warn, fmt.Sprintf("%s, but %s on some nodes.", strings.TrimSuffix(use.Word, "."), words.And(faults)))
 	}
 	if backups.Word == "" {
 		backups.Word = map[bool]string{true: "It is", false: "All are"}[t.all == 1] + " backed up."
@@ -86,13 +89,25 @@ func (s *survey) backupVerdict() words.Mark {
 	case n[backedup.Outdated] > 0:
 		return mark(warn, keysAre(n[backedup.Outdated])+" in outdated backups only.")
 	case !c.Complete:
-		return mark(warn, "The latest changes are in no backup.")
+		return mark(warn, "The "+words.And(s.stateWithoutBackup())+" are in no backup.")
 	case !c.Elsewhere:
 		return mark(warn, "Some backups are on the nodes only.")
 	case n[backedup.Accepted] > 0:
 		return mark(mute, keysAre(n[backedup.Accepted])+" accepted without a backup.")
 	}
 	return mark(ok, "")
+}
+
+// stateWithoutBackup names what the backups lack besides keys.
+func (s *survey) stateWithoutBackup() (list []string) {
+	c := s.backups.Coverage
+	if len(c.Codes) > 0 {
+		list = append(list, "current codes")
+	}
+	if c.Guards != backedup.Good && c.Guards != backedup.Local {
+		list = append(list, "latest changes to accounts, policies or slots")
+	}
+	return list
 }
 
 // nodeTile takes the nodes with the worst first.
@@ -125,7 +140,7 @@ func nodeTile(nodes []Node) Tile {
 
 func (s *survey) slotTile(slots []Slot) Tile {
 	t := Tile{Title: "Slots", Path: "/slots", Of: len(slots), Unit: "active"}
-	count := map[string]int{}
+	count, partial, mixed := map[string]int{}, 0, 0
 	for _, row := range slots {
 		if row.activeOn > 0 {
 			t.Count++
@@ -133,7 +148,14 @@ func (s *survey) slotTile(slots []Slot) Tile {
 		if row.activeOn < row.seats || row.seats == 0 {
 			count[row.Active.Tone]++
 		}
+		if len(row.Absent) > 0 {
+			partial++
+		}
+		if row.Mixed() {
+			mixed++
+		}
 	}
+	notes := occupied(share{count[mute], "deactivated on purpose"}, share{partial, "not created on every node"}, share{mixed, "with different modes"})
 	switch {
 	case len(slots) == 0:
 		t.Unit, t.Mark = "", neutral("No slots yet")
@@ -141,28 +163,38 @@ func (s *survey) slotTile(slots []Slot) Tile {
 		t.Mark = mark(bad, fmt.Sprintf("%d active on no node", count[bad]))
 	case count[warn] > 0:
 		t.Mark = mark(warn, fmt.Sprintf("%d not on all their nodes", count[warn]))
-	case count[mute] > 0:
-		t.Mark = neutral(fmt.Sprintf("%d deactivated on purpose", count[mute]))
+	case len(notes) > 0:
+		t.Mark = neutral(figures(notes))
 	default:
-		t.Mark = mark(ok, "On all their nodes")
+		t.Mark = mark(ok, "On all nodes")
 	}
 	return t
+}
+
+// figures lists shares for a tile.
+func figures(shares []share) string {
+	var list []string
+	for _, s := range shares {
+		list = append(list, fmt.Sprintf("%d %s", s.count, s.state))
+	}
+	return strings.Join(list, ", ")
 }
 
 func (s *survey) keyTile() Tile {
 	k := s.keys
 	t := Tile{Title: "Key coverage", Path: "/coverage", Count: k.verified, Of: k.all, Unit: "complete"}
+	rest := figures(append(k.faults(), occupied(share{k.unchecked, "in deactivated slots"}, share{k.accepted, "accepted with gaps"})...))
 	switch {
 	case k.all == 0:
 		t.Unit, t.Mark = "", neutral("No keys")
-	case k.lacking > 0:
-		t.Mark = mark(bad, fmt.Sprintf("%d missing or incomplete", k.lacking))
+	case k.missing+k.incomplete > 0:
+		t.Mark = mark(bad, rest)
 	case k.atRisk > 0:
-		t.Mark = mark(warn, fmt.Sprintf("%d with only one copy", k.atRisk))
-	case k.verified+k.accepted < k.all:
-		t.Mark = mark(mute, fmt.Sprintf("%d cannot be checked now", k.all-k.verified-k.accepted))
-	case s.Summary.Accepted > 0:
-		t.Mark = neutral(fmt.Sprintf("%d accepted with gaps", s.Summary.Accepted))
+		t.Mark = mark(warn, strings.TrimPrefix(fmt.Sprintf("%s; %d with only one copy", rest, k.atRisk), "; "))
+	case k.unconfirmed+k.unchecked > 0:
+		t.Mark = mark(mute, rest)
+	case k.accepted > 0:
+		t.Mark = neutral(rest)
 	case k.fewest == 1 && k.hidden == 0:
 		t.Mark = neutral("No second copy of some")
 	default:
@@ -180,6 +212,12 @@ func (s *survey) backupTile() Tile {
 	switch {
 	case s.backups.Coverage.Restoring:
 		t.Mark = mark(warn, "Restore not finished")
+	case s.backups.Code != nil && s.backups.Coverage.Known && !s.backups.Coverage.Complete:
+		lacks := s.stateWithoutBackup()
+		if keys := n[backedup.Missing] + n[backedup.Outdated]; keys > 0 {
+			lacks = slices.Insert(lacks, 0, words.Plural(keys, "key"))
+		}
+		t.Mark.Word = "Not backed up: " + words.And(lacks)
 	case t.Mark.Tone != ok:
 	case n[backedup.Accepted] > 0:
 		t.Mark = neutral(fmt.Sprintf("%d accepted without", n[backedup.Accepted]))

@@ -47,6 +47,24 @@ func (a Alert) Text() string {
 	return fmt.Sprintf("%s (%d more like this)", first.Text, len(a.Causes)-1)
 }
 
+// Remedy says what to do about all causes. It is empty if they need different things.
+func (a Alert) Remedy() string {
+	first := a.Causes[0]
+	switch {
+	case slices.ContainsFunc(a.Causes, func(p Problem) bool { return p.Remedy != first.Remedy }):
+		return ""
+	case len(a.Causes) == 1 || first.Remedy == "":
+		return first.Remedy
+	}
+	return cmp.Or(remedies[kinds[first.Kind]], "In each case: "+first.Remedy)
+}
+
+// remedies are for several problems of a kind that always has the same remedy.
+var remedies = map[*Kind]string{
+	certificateExpires: "Programs reject expired certificates. Renew each on its page, with the same key.",
+	diskFull:           "These nodes cannot send or receive keys and get no updates from the cluster. Free some space on the disk with the data_dir of each. They then continue automatically.",
+}
+
 // several words the kinds that often affect many nodes or slots at once.
 var several = map[*Kind]string{
 	noMajority:         "{nodes} cannot reach a majority of the cluster, so nothing can be changed.",

@@ -15,10 +15,11 @@ type SlotCopies struct {
 	Slot       string
 	Policy     cluster.SyncPolicy
 	Keys       int
-	Missing    int // keys that a node lacks
-	Accepted   int // like Missing, but a person has accepted it
-	Incomplete int // keys that a node has with other names or certificates
-	Unknown    int // keys with a node that is offline, or whose slot is closed or absent
+	Missing    int       // keys that a node lacks
+	Accepted   int       // like Missing, but a person has accepted it
+	Incomplete int       // keys that a node has with other names or certificates
+	Unknown    int       // keys with a node that is offline, or whose slot is closed
+	Absent     SomeNodes // that do not have the slot
 	Offer      Offer
 }
 
@@ -42,6 +43,8 @@ func (s SlotCopies) Mark() words.Mark {
 		return words.Mark{Tone: "mute", Icon: "check", Word: "Gaps accepted"}
 	case s.Keys == 0:
 		return words.Mark{Tone: "mute", Icon: "none", Word: "No keys"}
+	case len(s.Absent) > 0:
+		return words.Mark{Tone: "mute", Icon: "info", Word: "Slot not on " + s.Absent.String()}
 	}
 	return words.Mark{Tone: "ok", Icon: "ok", Word: "Complete"}
 }
@@ -56,9 +59,10 @@ func (v *Situation) Copies() []SlotCopies {
 	var list []SlotCopies
 	for label, slot := range v.State.Slots {
 		s := SlotCopies{Slot: label, Policy: slot.Sync, Keys: len(keys[label])}
+		s.Absent = slices.DeleteFunc(v.Names(), func(name string) bool { _, has := slot.Seats[name]; return has })
 		offers := map[string]Offer{}
 		for _, k := range keys[label] {
-			s.count(k)
+			s.count(k, v.Unconfirmed(k))
 			v.offer(offers, k)
 		}
 		for _, name := range append([]string{v.Node}, slices.Sorted(maps.Keys(offers))...) { // of equal ones, that of this node
@@ -75,14 +79,28 @@ func (v *Situation) Copies() []SlotCopies {
 	return list
 }
 
-func (s *SlotCopies) count(k *coverage.KeyCoverage) {
+// Unconfirmed reports whether a node that has the slot of a key cannot tell now whether it has the key, or no node has the slot.
+func (v *Situation) Unconfirmed(k *coverage.KeyCoverage) bool {
+	if !k.Has(coverage.Unknown, coverage.SlotDown) {
+		return false
+	}
+	seats := v.State.Slots[k.Slot].Seats
+	for name := range seats {
+		if p := k.Nodes[name]; p == coverage.Unknown || p == coverage.SlotDown {
+			return true
+		}
+	}
+	return len(seats) == 0
+}
+
+func (s *SlotCopies) count(k *coverage.KeyCoverage, unconfirmed bool) {
 	gap := k.Has(coverage.Missing, coverage.Differs, coverage.NotExtractable, coverage.Removed)
 	switch {
 	case gap && k.Accepted == nil:
 		s.Missing++
 	case k.Incomplete():
 		s.Incomplete++
-	case k.Has(coverage.Unknown, coverage.SlotDown):
+	case unconfirmed:
 		s.Unknown++
 	case gap:
 		s.Accepted++

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -191,9 +193,9 @@ func (v *Situation) AloneProblems() []Problem {
 	case 1:
 		return []Problem{{keysAlone.of("", ""), Warn, alone[0].Sentence(), alone[0].Named() + " " + alone[0].Remedy() + " Offline nodes and closed slots are not included.", alone[0].Path(), "Show keys"}}
 	}
-	keys, nodes, holds := 0, []string{}, "node"
+	all, nodes, holds := AloneOnNode{}, []string{}, "node"
 	for _, a := range alone {
-		keys += len(a.Keys)
+		all.Keys, all.backedUp, all.noSlot = append(all.Keys, a.Keys...), all.backedUp+a.backedUp, all.noSlot+a.noSlot
 		nodes = append(nodes, fmt.Sprintf("%d on %s", len(a.Keys), a.where()))
 		if len(a.Nodes) > 1 {
 			holds = "token"
@@ -202,14 +204,17 @@ func (v *Situation) AloneProblems() []Problem {
 	if len(nodes) > mostNamed {
 		nodes = append(nodes[:mostNamed], words.Plural(len(nodes)-mostNamed, "more node"))
 	}
-	return []Problem{{keysAlone.of("", ""), Warn, fmt.Sprintf("%s exist on one %s only: %s.", words.Plural(keys, "key"), holds, words.And(nodes)),
-		"Copy them to a second node, or include them in a backup of that HSM. Offline nodes and closed slots are not included.", KeyFilter{Show: ShowAlone}.Path("/coverage"), "Show keys"}}
+	return []Problem{{keysAlone.of("", ""), Warn, fmt.Sprintf("%s exist on one %s only: %s.", words.Plural(len(all.Keys), "key"), holds, words.And(nodes)),
+		all.Remedy() + " Offline nodes and closed slots are not included.", KeyFilter{Show: ShowAlone}.Path("/coverage"), "Show keys"}}
 }
 
 // An AloneOnNode is what a single node holds, or the one token that several nodes see.
 type AloneOnNode struct {
 	Nodes []string
 	Keys  []string // names
+
+	backedUp int // keys that a stored backup restores
+	noSlot   int // keys whose slot no other node has
 }
 
 func (a AloneOnNode) where() string {
@@ -232,10 +237,17 @@ func (a AloneOnNode) Sentence() string {
 // Remedy says what to do.
 func (a AloneOnNode) Remedy() string {
 	keys := map[bool]string{true: "it", false: "them"}[len(a.Keys) == 1]
-	if len(a.Nodes) > 1 {
-		return fmt.Sprintf("As far as Keyferry can tell, that is one copy. Copy %s to a node with another HSM, or include %[1]s in a backup of this one.", keys)
+	remedy, hsm := fmt.Sprintf("Copy %s to a second node", keys), "that HSM"
+	switch {
+	case len(a.Nodes) > 1:
+		remedy, hsm = fmt.Sprintf("As far as Keyferry can tell, that is one copy. Copy %s to a node with another HSM", keys), "this one"
+	case a.noSlot > 0 && a.noSlot == len(a.Keys):
+		remedy = fmt.Sprintf("Create the slot on a second node and copy %s there", keys)
 	}
-	return fmt.Sprintf("Copy %s to a second node, or include %[1]s in a backup of that HSM.", keys)
+	if a.backedUp > 0 && a.backedUp == len(a.Keys) {
+		return remedy + "."
+	}
+	return fmt.Sprintf("%s, or include %s in a backup of %s.", remedy, keys, hsm)
 }
 
 // Named says which.
@@ -250,6 +262,13 @@ func (a AloneOnNode) Named() string {
 // alone lists the keys that are on a single token, by the nodes that see it.
 func (v *Situation) alone() []AloneOnNode {
 	var list []AloneOnNode
+	restorable := sync.OnceValue(func() map[slotKey]bool {
+		keys := map[slotKey]bool{}
+		for _, k := range v.BackedUp().With(backedup.Good, backedup.Local) {
+			keys[slotKey{k.Slot, k.Fingerprint}] = true
+		}
+		return keys
+	})
 	for _, k := range v.Coverage {
 		if k.Stays || k.Accepted != nil || k.Leaves() { // see stuckProblems
 			continue
@@ -261,6 +280,12 @@ func (v *Situation) alone() []AloneOnNode {
 				list = append(list, AloneOnNode{Nodes: token})
 			}
 			list[i].Keys = append(list[i].Keys, KeyName(k.Key))
+			if restorable()[slotKey{k.Slot, k.Key.Fingerprint}] {
+				list[i].backedUp++
+			}
+			if len(v.State.Nodes) > 1 && len(v.State.Slots[k.Slot].Seats) == 1 {
+				list[i].noSlot++
+			}
 		}
 	}
 	slices.SortFunc(list, func(a, b AloneOnNode) int { return slices.Compare(a.Nodes, b.Nodes) })

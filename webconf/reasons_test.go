@@ -1,0 +1,124 @@
+package webconf
+
+import (
+	"html"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/hsms"
+	"github.com/keyferry/keyferry/node/issuing"
+	"github.com/keyferry/keyferry/webconf/paths"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// withoutSlot takes a slot from some nodes other than node1.
+func withoutSlot(v *situation.Situation, slot string, nodes ...string) {
+	for _, name := range nodes {
+		delete(v.State.Slots[slot].Seats, name)
+	}
+	setPresence(v, slot, coverage.SlotDown, nodes...)
+}
+
+// onlyOnNode1 leaves the first key in a slot that no other node has.
+func onlyOnNode1(v *situation.Situation) {
+	k := &v.Coverage[0]
+	withoutSlot(v, k.Slot, "node2", "node3")
+	k.Holders, k.Alone = []string{"node1"}, true
+}
+
+// backUpKey puts a key of node1 into a stored backup.
+func backUpKey(v *situation.Situation, k coverage.KeyCoverage) {
+	fp := k.Key.Fingerprint
+	held := map[string]cluster.Held{fp: {Fingerprint: fp, Label: k.Key.Label, Extractable: true}}
+	v.State.Keys[k.Slot] = map[string]cluster.Inventory{"node1": {Keys: held}}
+	file := cluster.StoredBackup{Target: "nas", File: "backup.tar", Opens: backedup.Opens(v.State), Keys: backedup.KeysOf([]string{fp}, held)}
+	v.State.Backup.Keys = map[string]cluster.BackedUp{"node1 " + k.Slot: {Files: []cluster.StoredBackup{file}}}
+}
+
+// TestPagesGiveReasons: a color or a figure comes with its cause, and with advice that fits.
+func TestPagesGiveReasons(t *testing.T) {
+	t.Parallel()
+	files, err := newStatic()
+	if err != nil {
+		t.Fatal(err)
+	}
+	views, err := newViews(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	type sit = *situation.Situation
+	node2 := func(v sit) page { return nodePageOf(v, "node2", hsms.Report{}, false) }
+	front := func(v sit) page { return page{Name: "overview", Nav: "/", Data: newOverviewView(v, v.Alerts())} }
+	alerts := func(v sit) page { return page{Name: "alerts", Nav: paths.Alerts, Data: newAlertsView(v, v.Alerts())} }
+	slots := func(v sit) page { return page{Name: "slots", Nav: "/slots", Data: newSlotsView(v, listing.Request{})} }
+	sync := func(v sit) page { return syncPageOf(newSyncView(v, nil, listing.Request{}, false), nil) }
+	forwardedSync := func(v sit) page {
+		v.Node = "node2"
+		p := syncPageOf(newSyncView(v, nil, listing.Request{}, true), nil)
+		p.Node, p.Via = "node2", "node1"
+		return p
+	}
+	lacksKey := func(v sit) {
+		k := &v.Coverage[0]
+		k.Nodes["node2"], k.Holders = coverage.Missing, []string{"node1", "node3"}
+		seat := v.State.Slots[k.Slot].Seats["node2"]
+		seat.Receiver = "statement"
+		v.State.Slots[k.Slot].Seats["node2"] = seat
+	}
+	for name, c := range map[string]struct {
+		change      func(sit)
+		page        func(sit) page
+		want, never []string
+	}{
+		"a node lacks a key": {lacksKey, node2, []string{"needs attention", "The key key-001 of slot Slot01 is missing on node2.", `href="/coverage/Slot01/`}, nil},
+		"a node has incomplete keys": {func(v sit) { setPresence(v, "Slot01", coverage.Incomplete, "node2") }, node2,
+			[]string{"2 keys are incomplete on node2.", `href="/coverage?node=node2&show=gaps"`}, nil},
+		"another node lacks keys": {func(v sit) { setPresence(v, "", coverage.Missing, "node3") }, node2, nil, []string{"needs attention", "missing"}},
+		"an older node": {func(v sit) {
+			n := v.State.Nodes["node2"]
+			n.Protocol--
+			v.State.Nodes["node2"] = n
+		}, node2, []string{"node2 still runs an older version"}, nil},
+		"missing and unconfirmed keys": {func(v sit) { takeOffline(v, "node3"); withoutSlot(v, "Slot02", "node3"); lacksKey(v) }, front,
+			[]string{"All 4 keys are usable, but 1 is missing and 1 is not confirmed on some nodes.", "2 <small>of 4 complete", "1 missing, 1 not confirmed"}, nil},
+		"backups without codes and accounts": {func(v sit) {
+			for _, runs := range v.State.Backup.Runs {
+				runs[0].Codes, runs[0].Guards = "old", "old"
+			}
+		}, front, []string{"Not backed up: current codes and latest changes to accounts"}, []string{"Incomplete"}},
+		"a slot on one node": {onlyOnNode1, front,
+			[]string{"1 not created on every node", "not on node2 and node3", `href="/new-slot?label=Slot01&on=node2&on=node3"`, `"toned mute" title="Active on the nodes that have it"`}, nil},
+		"different modes":               {func(v sit) { v.Slots[0].Mode = cluster.Manual }, front, []string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},
+		"slots, with one on one node":   {onlyOnNode1, slots, []string{"No token"}, []string{"not confirmed"}},
+		"slots, with an offline node":   {func(v sit) { takeOffline(v, "node3") }, slots, []string{"2 keys not confirmed"}, nil},
+		"sync, with a slot on one node": {onlyOnNode1, sync, []string{"Slot not on node2 and node3"}, []string{"Not known"}},
+		"one copy and no backup":        {onlyOnNode1, alerts, []string{"Create the slot on a second node and copy it there, or include it in a backup"}, nil},
+		"one copy and a backup": {func(v sit) { onlyOnNode1(v); backUpKey(v, v.Coverage[0]) }, alerts,
+			[]string{"Create the slot on a second node and copy it there."}, []string{"include it"}},
+		"a package of another node": {lacksKey, forwardedSync, []string{`href="/on/node1/sync"`, "Download package on node1"}, []string{`action="/on/`}},
+		"several certificates expire": {func(v sit) {
+			v.Tasks = []issuing.Task{{Slot: "Slot01", Label: "tls", Fingerprint: "0a", Ends: v.Now.AddDate(0, 0, 3)}, {Slot: "Slot01", Label: "root", Fingerprint: "0b", Ends: v.Now.AddDate(0, 0, 9)}}
+		}, alerts, []string{"2 certificates expire", "Renew each on its page"}, []string{"reject it"}},
+	} {
+		v := plainSituation(3, 2, 4)
+		c.change(v)
+		v.Summary = coverage.Summarize(v.Coverage)
+		p := c.page(v)
+		p.may = func(cluster.Permission, string) bool { return true }
+		drawn, err := views.draw(p)
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		body := html.UnescapeString(string(drawn))
+		for _, text := range slices.Concat(c.want, c.never) {
+			if has := strings.Contains(body, text); has != slices.Contains(c.want, text) {
+				t.Errorf("%s: the page has %q: %v", name, text, has)
+			}
+		}
+	}
+}
