@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -17,6 +18,19 @@ import (
 var certificateChoices = []choice{
 	{Value: "", Words: "All certificates"}, {Value: keylist.ShowDue, Words: "Expired or expiring soon"}, {Value: keylist.ShowNeeded, Words: "Certificate needed"},
 	{Value: keylist.ShowUnknown, Words: "Not known on this node"}, {Value: keylist.ShowKeyless, Words: "Without a key"},
+}
+
+type certificatesView struct {
+	keyTable[certificateRow]
+	Unread keylist.Unread
+}
+
+// There is the address of this list for a node that knows more.
+func (v certificatesView) There() string {
+	if v.Filter.Show == keylist.ShowUnknown {
+		v.Filter.Show = ""
+	}
+	return v.Filter.Path(v.Path)
 }
 
 type certificateRow struct {
@@ -42,7 +56,7 @@ func newCertificatesPage(s *situation.Situation, r keyRequest) page {
 	all := keylist.Certificates(s, r.filter.Slot, r.filter.Text, r.filter.Show)
 	t := keyTable[certificateRow]{Path: "/certificates", Sort: r.sort, Filter: r.filter, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: certificateChoices}
 	t.List = listing.Map(listing.New(r.list, all, coverageRows, keylist.CertificateColumns...), func(c keylist.Certificate) certificateRow { return newCertificateRow(s, c) })
-	return page{Name: "certificates", Title: "Certificates", Nav: "/certificates", Live: true, Data: t}
+	return page{Name: "certificates", Title: "Certificates", Nav: "/certificates", Live: true, Data: certificatesView{t, keylist.UnreadIn(s, r.filter.Slot)}}
 }
 
 func newCertificateRow(s *situation.Situation, c keylist.Certificate) certificateRow {
@@ -58,6 +72,9 @@ func newCertificateRow(s *situation.Situation, c keylist.Certificate) certificat
 		}
 		row.Places = newDataRow(keysync.DataObject{Nodes: k.Nodes, Reasons: k.Reasons})
 	} else if node := activeOn(s, c.Slot, c.Key.Holders); node != "" {
+		if c.Brief == nil && !c.Needed {
+			node = cmp.Or(c.Reader(s), node)
+		}
 		row.Path = pathOn(s.Node, node, paths.Certificate(c.Slot, c.Key.Key.Fingerprint))
 	}
 	return row

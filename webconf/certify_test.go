@@ -77,6 +77,26 @@ func hiddenIn(r reply) (fields []string) {
 	return fields
 }
 
+// TestCommonNameAsHost: the common name is the default for TLS, also if the request asks for a CA certificate.
+func TestCommonNameAsHost(t *testing.T) {
+	t.Parallel()
+	a, ca := withRoot(t)
+	b, sign := a.loggedIn(t), paths.Certificate("CA", ca)+"/sign"
+	form := func(name string) []string {
+		return []string{"request", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, name)})), "use", "tls", "alternative_names", ""}
+	}
+	b.post(sign+"/preview", form("Example CA")...).wants(t, http.StatusUnprocessableEntity, "at least one host name")
+	signed := b.follow(b.post(sign, hiddenIn(b.post(sign+"/preview", form("www.example.com")...))...))
+	signed.wants(t, http.StatusOK, "CN=www.example.com")
+	st, err := a.Issuing.Status(t.Context(), "CA", ca)
+	if err != nil || len(st.Issued) != 1 {
+		t.Fatal(st.Issued, err)
+	}
+	if c := certificateIn(t, st.Issued[0].ChainPEM); c.IsCA || c.VerifyHostname("www.example.com") != nil {
+		t.Errorf("CA: %v, hosts: %v", c.IsCA, c.DNSNames)
+	}
+}
+
 // TestApproversSeeTheCertificate signs a request under a policy. The approval holds for what the approver saw only.
 func TestApproversSeeTheCertificate(t *testing.T) {
 	t.Parallel()

@@ -57,10 +57,12 @@ func (c *call) readSignForm() (*form, issuing.Asked, error) {
 	return f, asked, nil
 }
 
-func signingOf(f *form) issuing.Signing {
+func signingOf(f *form, asked issuing.Asked) issuing.Signing {
 	w, copies := wantedOf(f), f.text("copy_extensions") != ""
 	if copies { // the form does not propose these, so an empty field is no decision
 		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool { return field == "policies" || strings.HasSuffix(field, "_urls") })
+	} else if w.Use == issuing.ForTLS && len(asked.Proposal.Hosts) == 0 { // nor did it propose a host
+		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool { return field == "alternative_names" })
 	}
 	return issuing.Signing{Request: []byte(f.text("request")), Copy: copies, Use: w.Use, Hosts: w.Hosts, Days: w.Days, Terms: w.Terms, Planned: f.text("planned")}
 }
@@ -112,7 +114,7 @@ func previewSigning(c *call) error {
 		return c.showSign(asked, f)
 	}
 	slot, fp := c.theKey()
-	plan, err := c.m.Issuing.PreviewSigning(c.Request().Context(), c.actor, slot, fp, signingOf(f))
+	plan, err := c.m.Issuing.PreviewSigning(c.Request().Context(), c.actor, slot, fp, signingOf(f, asked))
 	if err != nil {
 		return c.signAgain(asked, f, err)
 	}
@@ -138,7 +140,7 @@ func signRequest(c *call) error {
 		return c.showSign(asked, f)
 	}
 	slot, fp := c.theKey()
-	signed, err := c.m.Issuing.SignRequest(c.Request().Context(), c.actor, slot, fp, signingOf(f))
+	signed, err := c.m.Issuing.SignRequest(c.Request().Context(), c.actor, slot, fp, signingOf(f, asked))
 	if err != nil {
 		return c.signAgain(asked, f, err)
 	}

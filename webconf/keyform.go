@@ -69,6 +69,9 @@ func (c *call) showKeyForm(name string, f *form, prepare func(slot string) error
 		k.Slots = []string{k.Slot}
 		return c.show(draw(k))
 	}
+	if slot := f.Value("slot"); c.Request().Method == get && elsewhere(slot) != "" { // or the form would propose another slot
+		return c.redirect(paths.On(elsewhere(slot), paths.Slot(slot)+"/"+name))
+	}
 	for _, slot := range slices.Sorted(maps.Keys(s.State.Slots)) {
 		switch node := elsewhere(slot); {
 		case !c.may(cluster.MayManageKeys, slot):

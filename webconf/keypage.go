@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -24,6 +25,7 @@ type keyView struct {
 	Now     time.Time
 	Holder  string // a node on which the key can be used now, this one if possible; empty if there is none
 	Node    string // this one
+	Closed  bool   // this node has the key, but its slot is not active here
 	Named   bool   // the key has not the same label and ID on all nodes
 	Decide  []situation.Decision
 	Cert    keylist.Certified
@@ -36,6 +38,7 @@ type keyView struct {
 	Access  whocan.Answer
 	History []keylist.Event
 	URI     string // empty if this node does not know the names on the token
+	NoLabel bool   // the URI lacks the label, because the token cannot be read
 }
 
 // Acceptable reports whether a person can accept that the key stays in its HSM.
@@ -63,6 +66,10 @@ func showKey(c *call, f *form) error {
 		return err
 	}
 	v := newKeyView(c.look(), d)
+	if v.Closed {
+		d.OwnLabel = c.m.Issuing.Label(d.Slot, d.Key.Fingerprint)
+	}
+	v.NoLabel = d.Problem != "" && d.OwnLabel == "" && d.Key.Label != ""
 	v.URI = keyURI(d, c.m.Slots.TokenLabel(d.Slot), v.Node)
 	if v.Request, err = c.pendingRequest(); err != nil {
 		return err
@@ -75,6 +82,7 @@ func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	v := keyView{Key: newCoverageRow(s, keyStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), activeOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
 	v.BackedUp, v.Sealing = backedup.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
+	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(openSlots(s), d.Slot)
 	v.Access = s.WhoCan().Key(d.Slot, d.Key.Fingerprint)
 	for _, copy := range d.Copies {
 		v.Escrow = v.Escrow || copy.Node == s.Node && copy.Class == cluster.PrivateKey && s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != cluster.UseEscrow
@@ -91,6 +99,16 @@ func (v keyView) Copy(name string) coverage.KeyCopy {
 		}
 	}
 	return coverage.KeyCopy{}
+}
+
+// Remembered returns what this node read of one of the key's certificates earlier, or nil.
+func (v keyView) Remembered(digest string) *issuing.Brief {
+	for _, b := range v.Cert.Own {
+		if strings.HasPrefix(b.SHA256, digest) {
+			return b
+		}
+	}
+	return nil
 }
 
 // CertificatePath is the address of the key's certificate page, on a node that can read the certificate. It is empty if there is none.

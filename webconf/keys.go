@@ -107,6 +107,7 @@ func newKeyTable[Row any](s *situation.Situation, r keyRequest, keys keylist.Lis
 type keyRow struct {
 	keyStart
 	Cert     keylist.Certified
+	Reader   string // another node that knows the certificate, if this one does not
 	Expiry   words.Mark
 	BackedUp backedup.Key
 }
@@ -119,6 +120,8 @@ func newKeysPage(s *situation.Situation, r keyRequest) page {
 		row := keyRow{keyStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: backedup.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
 		if b := row.Cert.Current(); b != nil {
 			row.Expiry = keylist.ExpiryMark(b, s.Now)
+		} else if row.Cert.Unknown {
+			row.Reader = keylist.Certificate{Slot: k.Slot, Key: k.KeyCoverage}.Reader(s)
 		}
 		return row
 	})

@@ -131,6 +131,34 @@ func TestCopies(t *testing.T) {
 	}
 }
 
+// TestSingleCopy: the only copy is not green, also in a cluster of one node.
+func TestSingleCopy(t *testing.T) {
+	v := plainSituation(1, 1, 1)
+	if m := keylist.CopiesOf(v, &v.Coverage[0]).Mark; m.Word != "1 of 1" || m.Tone == "ok" {
+		t.Errorf("%+v", m)
+	}
+}
+
+// TestUnreadCertificates: each is counted for a node that can read it now, or for none.
+func TestUnreadCertificates(t *testing.T) {
+	v := certified(plainSituation(3, 1, 10), "Server")
+	for _, c := range []struct{ offline, want string }{{"node1", "{2 [{node2 2}] 0}"}, {"node2", "{2 [{node3 2}] 0}"}, {"node3", "{2 [] 2}"}} {
+		delete(v.Seen, c.offline)
+		if got := fmt.Sprint(keylist.UnreadIn(v, "")); got != c.want {
+			t.Errorf("without %s: %s, want %s", c.offline, got, c.want)
+		}
+	}
+}
+
+func TestSearchForSigningClient(t *testing.T) {
+	v := plainSituation(1, 1, 1)
+	v.State.SigningClients = map[string]cluster.SigningClient{"builder-7": {}}
+	groups := newSearchPage(v, keylist.ParseQuery("builder-7"), mayAll).Data.(searchView).Groups
+	if len(groups) == 0 || groups[0].Hits[0].Path != paths.SigningClient("builder-7") {
+		t.Errorf("%+v", groups)
+	}
+}
+
 // TestKeyPages follows a root key from its creation to a second node, and an intermediate CA from its request to its certificate.
 func TestKeyPages(t *testing.T) {
 	t.Parallel()
@@ -157,6 +185,15 @@ func TestKeyPages(t *testing.T) {
 	shows("/new-key", "Root CA", "Create key in Issuing Active on node2")
 	if to := b.get("/slots/Issuing/new-key").location(); to != paths.On("node2", "/slots/Issuing/new-key") {
 		t.Errorf("the form of a slot of node2 is at %q", to)
+	}
+	for _, form := range []string{"/new-key", "/import-key"} {
+		there := paths.On("node2", "/slots/Issuing"+form)
+		if before, _, _ := strings.Cut(b.get(form).body, `name="label"`); !strings.Contains(before, `href="`+there+`"`) {
+			t.Errorf("%s has no link to node2 at its choice of slots", form)
+		}
+		if to := b.get(form + "?slot=Issuing").location(); to != there {
+			t.Errorf("%s for a slot of node2 is at %q", form, to)
+		}
 	}
 	b.post("/new-key", "label", "root").wants(t, http.StatusUnprocessableEntity, "Choose a slot.")
 	const label = `root; "Süd" 100%`
@@ -186,7 +223,17 @@ func TestKeyPages(t *testing.T) {
 		t.Fatalf("the certificate cannot be imported from its page: %s", signed.text())
 	}
 	b.follow(b.post(form[1], "text", html.UnescapeString(form[2]))).wants(t, http.StatusOK, "The certificate was imported", "CN=Example Issuing")
-	shows("/keys?slot=Issuing", "No slot: node1", "Certificate not known on node1")
+	shows("/keys?slot=Issuing", "1 of 1", "No slot: node1", "Certificate not known on node1")
+	b.get("/keys").has(t, `href="`+strings.TrimSuffix(issuing, "/certificate")+`"`)
+	for _, query := range []string{"", "?show=due", "?text=example+issuing"} {
+		shows("/certificates"+query, "node1 does not know the subject and expiry of 1 certificate.")
+		b.get("/certificates"+query).has(t, `href="/on/node2/certificates`+strings.ReplaceAll(query, "+", "&#43;")+`"`)
+	}
+	shows("/certificates?show=due", "No certificate that node1 knows matches.")
+	shows("/on/node2/certificates?text=example+issuing", "CN=Example Issuing", "Show this list on node1")
+	if page := b.get("/certificates?slot=Root+CA").text(); strings.Contains(page, "does not know") {
+		t.Errorf("the certificates of another slot are counted: %s", page)
+	}
 	shows("/certificates?show=unknown", "Not known on node1")
 
 	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", cluster.SyncPolicy{Mode: cluster.Automatic}, nil); err != nil {
@@ -194,11 +241,17 @@ func TestKeyPages(t *testing.T) {
 	}
 	shows(key, "2 of 2", "First seen on node2", "Package from node1 imported on node2", "Key created on node1", "Certificate created on node1", "Certificate of another key signed on node1")
 	shows("/audit?text="+url.QueryEscape("Süd"), "1 key imported", "Package imported")
+	plain := b.post("/new-key", "slot", "Root CA", "label", "plain").location()
 	if err := one.Slots.Deactivate(t.Context(), root, "Root CA"); err != nil {
 		t.Fatal(err)
 	}
 	shows("/keys?text=example+root", "1 of 2", "Slot closed: node1", "Example Root")
 	b.get(key).has(t, `href="`+paths.On("node2", rootCA)+`"`)
+	shows(key, "CN=Example Root", "is closed on node1.", "Sign certificate request", uri)
+	shows(plain, "Without the label")
+	if page := b.get(key).text(); strings.Contains(page, "Not known on") || strings.Contains(page, "activate it first") {
+		t.Errorf("the page of a key in a closed slot: %s", page)
+	}
 
 	vera := one.colleague(t, "vera", cluster.RoleGrant{Role: cluster.Auditor})
 	for text, want := range map[string]string{"node2": paths.Node("node2"), "VERA": paths.Person("vera"), "issuing": paths.Slot("Issuing"), "smart cards": "/guides/smart-cards", "download backup": paths.Backups} {

@@ -29,6 +29,7 @@ var forwardable = []string{
 	"GET /slots/:label/mode", "GET /slots/:label/activate", "GET /slots/:label/test", "GET /slots/:label/remove",
 	"GET /slots/:label/deactivate", "GET /slots/:label/code", "GET /slots/:label/rotate",
 
+	"GET /certificates",
 	"GET /slots/:label/new-key", "POST /slots/:label/new-key", "GET /slots/:label/import-key", "POST /slots/:label/import-key",
 	"GET /coverage/:label/:fingerprint", "GET /coverage/:label/:fingerprint/certificate", "POST /coverage/:label/:fingerprint/certificate",
 	"POST /coverage/:label/:fingerprint/certificate/preview", "POST /coverage/:label/:fingerprint/certificate/request.csr",

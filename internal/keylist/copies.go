@@ -23,14 +23,14 @@ var (
 	icons = []string{"missing", "warn", "unknown", "check"}
 )
 
-// copiesTone is "ok" only if every node that should have the key has shown it.
+// copiesTone is "ok" only if every node that should have the key has shown it, and these are at least two.
 func copiesTone(k *coverage.KeyCoverage) string {
 	switch accepted := k.Accepted != nil; {
 	case k.Incomplete(), k.Lacks() && !accepted:
 		return "bad"
 	case k.Single() && !accepted, k.Differ, k.Deletion != nil:
 		return "warn"
-	case !k.Complete(), k.Single():
+	case !k.Complete(), k.Single(), len(k.Holders) == 1:
 		return "mute"
 	}
 	return "ok"
@@ -51,17 +51,21 @@ func PresenceMark(s *situation.Situation, k *coverage.KeyCoverage, node string) 
 	}
 }
 
-// CopiesOf counts the copies of a key.
+// CopiesOf counts the copies of a key on the nodes that have its slot.
 func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	var present, wanted int
 	var states []string
-	nodes := map[string][]string{}
+	nodes, seats := map[string][]string{}, s.State.Slots[k.Slot].Seats
+	var without []string
 	for _, node := range s.Names() {
-		switch k.Nodes[node] {
-		case coverage.LeftOut:
+		switch _, seated := seats[node]; {
+		case k.Nodes[node] == coverage.LeftOut:
 			continue
-		case coverage.Present:
+		case k.Nodes[node] == coverage.Present:
 			present++
+		case !seated && !slices.Contains(k.Holders, node):
+			without = append(without, node)
+			continue
 		default:
 			state := PresenceMark(s, k, node).Word
 			if nodes[state] = append(nodes[state], node); len(nodes[state]) == 1 {
@@ -75,8 +79,14 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	if present == 0 && !k.Incomplete() { // such as a root key whose slot is closed everywhere
 		c.Mark.Word = fmt.Sprintf("Last seen on %d of %d", len(k.Holders), wanted)
 	}
+	if tone == "mute" && present == wanted { // nothing is in doubt
+		c.Mark.Icon = "info"
+	}
 	for _, state := range states {
 		c.Lacks = append(c.Lacks, state+": "+few(nodes[state]))
+	}
+	if len(without) > 0 {
+		c.Lacks = append(c.Lacks, "No slot: "+few(without))
 	}
 	c.Notes = notes(k)
 	return c

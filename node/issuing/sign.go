@@ -172,7 +172,9 @@ func copied(r *certs.Request, use string) (certs.Extensions, error) {
 func (s Signing) wanted(r *certs.Request) Wanted {
 	proposed := proposal(r)
 	w := Wanted{Use: cmp.Or(s.Use, proposed.Use), Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
-	if w.Use != ForTLS && !r.Extensions.Has(certs.AlternativeNames) {
+	if host := r.Subject.Host(); w.Use == ForTLS && len(proposed.Hosts) == 0 && host != "" { // also if the request asks for another use
+		proposed.Hosts = []string{host}
+	} else if w.Use != ForTLS && !r.Extensions.Has(certs.AlternativeNames) {
 		proposed.Hosts = nil
 	}
 	for at, p := range w.listParts() {

@@ -34,8 +34,9 @@ type watched struct {
 
 type task struct {
 	Task
-	ca   bool
-	from time.Time // when it begins to be one
+	label string // CKA_LABEL, byte for byte
+	ca    bool
+	from  time.Time // when it begins to be one
 }
 
 // Saw takes note of what is on the token of a slot.
@@ -61,7 +62,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 		if !awaits && len(briefs[string(k.ID)]) == 0 {
 			continue
 		}
-		one := task{Task: Task{Slot: slot, Label: cmp.Or(hsm.Shown(k.Label), hsm.Shown(k.Alias)), Fingerprint: keyforms.Fingerprint(k)}}
+		one := task{label: k.Label, Task: Task{Slot: slot, Label: cmp.Or(hsm.Shown(k.Label), hsm.Shown(k.Alias)), Fingerprint: keyforms.Fingerprint(k)}}
 		for _, b := range briefs[string(k.ID)] {
 			if b.Key == one.Fingerprint && b.Ends.After(one.Ends) {
 				one.Ends, one.from, one.ca = b.Ends, b.Due, b.CA
@@ -94,6 +95,18 @@ func (i *Issuing) Tasks(slots ...string) []Task {
 		return cmp.Or(a.Ends.Compare(b.Ends), cmp.Compare(a.Label, b.Label))
 	})
 	return list
+}
+
+// Label returns the CKA_LABEL that this node last read of a key that has or awaits a certificate. It is empty for other keys.
+func (i *Issuing) Label(slot, fingerprint string) string {
+	i.watch.Lock()
+	defer i.watch.Unlock()
+	for _, t := range i.saw[slot].tasks {
+		if t.Fingerprint == fingerprint {
+			return t.label
+		}
+	}
+	return ""
 }
 
 // A CA is a key on this node that can certify others.

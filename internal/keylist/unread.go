@@ -1,0 +1,56 @@
+package keylist
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/webconf/situation"
+)
+
+// Reader returns another node that can read a certificate that this node does not know. It is empty if there is none.
+func (c Certificate) Reader(s *situation.Situation) string {
+	var holders []string
+	if c.Keyless != nil {
+		holders = c.Keyless.Holders()
+	} else {
+		holders = c.Key.Holders
+	}
+	unknown := func(digest string) bool { return s.Catalogs[c.Slot].Find(digest) == nil }
+	for _, node := range holders {
+		if node == s.Node || !s.Seen[node].Answers || s.State.Slots[c.Slot].Seats[node].State != cluster.Active {
+			continue
+		}
+		if c.Keyless != nil || !c.Key.Differ || slices.ContainsFunc(s.State.Keys[c.Slot][node].Keys[c.Key.Key.Fingerprint].Certs.List(), unknown) {
+			return node
+		}
+	}
+	return ""
+}
+
+// Unread counts the certificates that this node does not know. A filter by expiry or subject cannot find them.
+type Unread struct {
+	Total   int
+	Readers []Reader
+	Nowhere int // those that no other node can read now
+}
+
+// A Reader is a node that can read some of them.
+type Reader struct {
+	Node  string
+	Count int
+}
+
+// UnreadIn counts them in a slot, or in all.
+func UnreadIn(s *situation.Situation, slot string) Unread {
+	list, counts := Certificates(s, slot, "", ShowUnknown), map[string]int{}
+	for _, c := range list {
+		counts[c.Reader(s)]++
+	}
+	u := Unread{Total: len(list), Nowhere: counts[""]}
+	delete(counts, "")
+	for _, node := range slices.Sorted(maps.Keys(counts)) {
+		u.Readers = append(u.Readers, Reader{node, counts[node]})
+	}
+	return u
+}
