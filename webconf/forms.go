@@ -253,8 +253,5 @@ func newInput(f *form, formName, name, label string, options ...any) (input, err
 			return in, fmt.Errorf("input %s: there is no option %v of that type", name, options[i])
 		}
 	}
-	if in.Type == "password" { // even if the handler did not expect the field
-		in.Value = ""
-	}
 	return in, nil
 }
