@@ -66,7 +66,9 @@ func TestScriptInABrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	show("first", "", "b", "c")
-	c.do(chromedp.EmulateViewport(390, 800), chromedp.Navigate(site.URL), chromedp.Click(chromedp.CSS("#more summary")))
+	c.do(chromedp.EmulateViewport(390, 800), chromedp.Navigate(site.URL))
+	c.settled("true")
+	c.do(chromedp.Click(chromedp.CSS("#more summary")))
 	show("second", "", "b", "c", "d")
 	until(`state.textContent == "second" && more.open && more.textContent == "Moresecond" && document.querySelectorAll("tbody tr").length == 3`)
 	if zone.Load() != "Europe/Berlin" {
@@ -88,6 +90,7 @@ func TestScriptInABrowser(t *testing.T) {
 	show("fourth", `<input type="password">`)
 	until(`state.textContent == "fourth" && document.scripts.length == 0`)
 
-	until(`!menu.checkVisibility()`)
+	c.do(chromedp.Navigate(site.URL))
+	c.settled(`!menu.checkVisibility()`) // a click would miss while the styles are loading
 	c.do(chromedp.Click(chromedp.CSS(".opener")), chromedp.WaitVisible(chromedp.CSS(`#menu a[href="/slots"]`)))
 }
