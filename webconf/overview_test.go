@@ -114,7 +114,7 @@ func TestOverview(t *testing.T) {
 		"an older node": {func(v *situation.Situation) {
 			changeHealth(v, "node3", func(s *acts.Seen) { s.Health.Findings = nil })
 			older := v.State.Nodes["node3"]
-			older.Protocol--
+			older.Protocol = 3 // reports neither problems nor the contents of backups
 			v.State.Nodes["node3"] = older
 		}, "warn: All 4 keys are usable. It is not known what the backups contain.", "warn ok ok mute", "ok ok warn", []string{"upgrade_unfinished > backups_unknown"}},
 	} {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -47,6 +48,23 @@ func TestDocumentIsCurrent(t *testing.T) {
 			}
 		} else if got, _ := os.ReadFile(path); string(got) != content {
 			t.Errorf(`%s is not current: run "make docs"`, path)
+		}
+	}
+}
+
+// Generated clients name their types after the schemas, and those names derive from Go packages and types.
+func TestReleasedSchemasRemain(t *testing.T) {
+	released, err := os.ReadFile("testdata/schemas.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	doc, err := openapi3.NewLoader().LoadFromData([]byte(api.OpenAPI))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range strings.FieldsSeq(string(released)) {
+		if doc.Components.Schemas[name] == nil {
+			t.Errorf("the released schema %s is gone: keep the name of its type, and add a renamed package to prefixes", name)
 		}
 	}
 }

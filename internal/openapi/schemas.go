@@ -141,10 +141,16 @@ func (s *schemas) component(t reflect.Type) *openapi3.SchemaRef {
 
 const componentPath = "#/components/schemas/"
 
+// prefixes has the released prefix of schemas for packages whose name may differ from it. Other packages use their name.
+var prefixes = map[string]string{
+	module + "internal/backedup": "backedup",
+	module + "internal/whocan":   "whocan",
+}
+
 // componentName always includes the package, so that a new type never renames another. It avoids the
 // suffix Response, which client generators add to the names of operations.
 func componentName(t reflect.Type) string {
-	name, pkg := strings.ToUpper(t.Name()[:1])+t.Name()[1:], path.Base(t.PkgPath())
+	name, pkg := strings.ToUpper(t.Name()[:1])+t.Name()[1:], cmp.Or(prefixes[t.PkgPath()], path.Base(t.PkgPath()))
 	if t.PkgPath() != apiPackage && !strings.HasPrefix(strings.ToLower(name), strings.TrimSuffix(pkg, "s")) {
 		name = strings.ToUpper(pkg[:1]) + pkg[1:] + name
 	}

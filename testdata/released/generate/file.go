@@ -79,7 +79,8 @@ func (f *file) usePackage(p *types.Package) error {
 	return nil
 }
 
-// instantiate returns the type of an object. A generic one gets the first simple type that its constraints accept.
+// instantiate returns the type of an object. A generic one gets the first simple type that its constraints accept, or
+// else its first constraint.
 func (f *file) instantiate(object types.Object) (t types.Type, arguments string, err error) {
 	generic, ok := object.Type().(interface{ TypeParams() *types.TypeParamList })
 	if !ok || generic.TypeParams().Len() == 0 {
@@ -89,7 +90,8 @@ func (f *file) instantiate(object types.Object) (t types.Type, arguments string,
 		return object.Type(), "", nil
 	}
 	n := generic.TypeParams().Len()
-	for _, simple := range []types.Type{types.Typ[types.String], types.Typ[types.Int], types.Universe.Lookup("error").Type()} {
+	constraint := generic.TypeParams().At(0).Constraint()
+	for _, simple := range []types.Type{types.Typ[types.String], types.Typ[types.Int], types.Universe.Lookup("error").Type(), constraint} {
 		if t, err = types.Instantiate(nil, object.Type(), slices.Repeat([]types.Type{simple}, n), true); err == nil {
 			return t, "[" + strings.Repeat(f.spell(simple)+",", n) + "]", nil
 		}
