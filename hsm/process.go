@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/child"
+	"github.com/keyferry/keyferry/internal/sys/proc"
 	"golang.org/x/sys/unix"
 )
 
@@ -90,7 +90,7 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	logTo := &lineLog{log: cfg.Log, hush: cfg.hush}
 	cmd.Stderr = logTo
 	cmd.WaitDelay = helperDelay
-	if err := child.Start(cmd); err != nil {
+	if err := proc.Start(cmd); err != nil {
 		rw.Close()
 		return nil, fmt.Errorf("starting the HSM worker: %w", err)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/preflight"
-	"github.com/keyferry/keyferry/internal/unixsock"
+	"github.com/keyferry/keyferry/internal/sys/unixsock"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 )

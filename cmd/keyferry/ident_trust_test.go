@@ -15,7 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/unixsock"
+	"github.com/keyferry/keyferry/internal/sys/unixsock"
 	"github.com/keyferry/keyferry/node"
 )
 

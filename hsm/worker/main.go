@@ -13,8 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/child"
-	"github.com/keyferry/keyferry/internal/idlegc"
+	"github.com/keyferry/keyferry/internal/sys/proc"
 	"golang.org/x/sys/unix"
 )
 
@@ -24,7 +23,7 @@ func Main() error {
 	// The daemon decides when the child ends: by closing the pipe. A signal from a terminal or a service
 	// manager must not come in the middle of a write.
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	if err := child.Harden(); err != nil {
+	if err := proc.Harden(); err != nil {
 		return err
 	}
 	hsm.LockMemory() // the daemon has the same limit, and warns
@@ -44,7 +43,7 @@ func Main() error {
 	if err := lock(); err != nil {
 		return err
 	}
-	go idlegc.Run(context.Background())
+	go proc.PaceGC(context.Background())
 	return serve(conn, newWorker())
 }
 

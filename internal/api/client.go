@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/unixsock"
+	"github.com/keyferry/keyferry/internal/sys/unixsock"
 )
 
 // A Client calls operations on one node. It is safe for concurrent use.

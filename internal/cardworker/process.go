@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/internal/child"
+	"github.com/keyferry/keyferry/internal/sys/proc"
 	"golang.org/x/sys/unix"
 )
 
@@ -115,7 +115,7 @@ func (cfg Config) spawn() (*process, error) {
 	}
 	cmd.ExtraFiles = []*os.File{theirs}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not interrupt the change of a PIN
-	if err := child.Start(cmd); err != nil {
+	if err := proc.Start(cmd); err != nil {
 		ours.Close()
 		return nil, err
 	}

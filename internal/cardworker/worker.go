@@ -16,14 +16,14 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/child"
+	"github.com/keyferry/keyferry/internal/sys/proc"
 	"golang.org/x/sys/unix"
 )
 
 // Main is the worker. It carries out one order.
 func Main() error {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // the daemon ends it, by closing the pipe
-	if err := child.Harden(); err != nil {
+	if err := proc.Harden(); err != nil {
 		return err
 	}
 	hsm.LockMemory() // the daemon has the same limit, and warns

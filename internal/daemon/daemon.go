@@ -11,8 +11,8 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/idlegc"
 	"github.com/keyferry/keyferry/internal/support"
+	"github.com/keyferry/keyferry/internal/sys/proc"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf"
@@ -92,7 +92,7 @@ func Run(ctx context.Context, opts Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go d.webCert.Watch(ctx)
-	go idlegc.Run(ctx)
+	go proc.PaceGC(ctx)
 	return d.listen(ctx, hangup)
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/unixsock"
+	"github.com/keyferry/keyferry/internal/sys/unixsock"
 	"github.com/keyferry/keyferry/webconf"
 )
 

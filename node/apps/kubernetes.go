@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/outward"
+	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
 
 // rolloutPoll is how often the state of a rollout is looked at.
@@ -74,7 +74,7 @@ func (a *Apps) workload(target string) (*workload, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the token for Kubernetes %s: %w", name, err)
 	}
-	client, err := outward.Client(cfg.CAFile)
+	client, err := httpclient.Client(cfg.CAFile)
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/child"
+	"github.com/keyferry/keyferry/internal/sys/proc"
 	"github.com/keyferry/keyferry/node/codefiles"
 )
 
@@ -141,7 +141,7 @@ func runQuietly(cmd *exec.Cmd, lines []byte) error {
 	out := &tail{}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.WaitDelay = 2 * time.Second // a daemon that it starts may keep its output open
-	if err := child.Start(cmd); err != nil {
+	if err := proc.Start(cmd); err != nil {
 		return err
 	}
 	err := cmd.Wait()

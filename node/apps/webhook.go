@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/outward"
+	"github.com/keyferry/keyferry/internal/sys/httpclient"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -45,7 +45,7 @@ func (a *Apps) callWebhook(ctx context.Context, app cluster.App, reason string) 
 	if err != nil {
 		return err
 	}
-	client, err := outward.Client(cfg.CAFile)
+	client, err := httpclient.Client(cfg.CAFile)
 	if err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)
 	}
@@ -62,7 +62,7 @@ func (a *Apps) callWebhook(ctx context.Context, app cluster.App, reason string) 
 	if err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)
 	}
-	if err := outward.Post(ctx, client, cfg.URL, http.Header{SignatureHeader: {signature}}, body); err != nil {
+	if err := httpclient.Post(ctx, client, cfg.URL, http.Header{SignatureHeader: {signature}}, body); err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/acl"
+	"github.com/keyferry/keyferry/internal/sys/acl"
 )
 
 // A Place is a destination for backups. A backup counts once it was read again from there, byte by byte. Nothing that is there is

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/acl"
+	"github.com/keyferry/keyferry/internal/sys/acl"
 )
 
 // An access says who may read a file.

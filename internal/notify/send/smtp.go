@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/outward"
+	"github.com/keyferry/keyferry/internal/sys/httpclient"
 	gomail "github.com/wneessen/go-mail"
 	"github.com/wneessen/go-mail/smtp"
 )
@@ -44,12 +44,12 @@ func (m *mailer) transmit(ctx context.Context, to []string, letter *gomail.Msg) 
 	if err != nil {
 		return nil, err
 	}
-	conf, err := outward.TLS(m.CAFile)
+	conf, err := httpclient.TLS(m.CAFile)
 	if err != nil {
 		return nil, err
 	}
 	conf.ServerName = m.host
-	ctx, cancel := context.WithTimeout(ctx, outward.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, httpclient.Timeout)
 	defer cancel() // closes the connection
 	s := &session{mailer: m, ctx: ctx, password: secrets.password}
 	if err := s.open(conf); err != nil {
@@ -88,7 +88,7 @@ func (c limitedConn) Read(b []byte) (int, error) { return c.limited.Read(b) }
 func (s *session) open(conf *tls.Config) error {
 	conn, err := s.dial(s.ctx)
 	if err != nil {
-		return outward.Explain(err)
+		return httpclient.Explain(err)
 	}
 	if s.TLS == implicitTLS {
 		conn = tls.Client(conn, conf)
@@ -222,7 +222,7 @@ func (s *session) failed(what string, err error) error {
 	}
 	reply, ok := errors.AsType[*textproto.Error](err)
 	if !ok {
-		return outward.Explain(cmp.Or(s.ctx.Err(), err))
+		return httpclient.Explain(cmp.Or(s.ctx.Err(), err))
 	}
 	reason := reply.Msg
 	if s.password != "" {

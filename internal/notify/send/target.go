@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/notify"
-	"github.com/keyferry/keyferry/internal/outward"
+	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
 
 // A Target has the settings of a recipient, as config.Notify describes them.
@@ -93,7 +93,7 @@ func (t Target) CheckFiles() error {
 			return err
 		}
 	}
-	_, err = outward.TLS(t.CAFile)
+	_, err = httpclient.TLS(t.CAFile)
 	return err
 }
 

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/notify"
-	"github.com/keyferry/keyferry/internal/outward"
+	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
 
 // signatureHeader carries "sha256=" and the HMAC-SHA256 of the body in hexadecimal.
@@ -111,7 +111,7 @@ func (w *webhook) send(ctx context.Context, messages []notify.Message) error {
 	if w.format.path != "" {
 		u.Path = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), w.format.path) + w.format.path
 	}
-	client, err := outward.Client(w.CAFile)
+	client, err := httpclient.Client(w.CAFile)
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (w *webhook) send(ctx context.Context, messages []notify.Message) error {
 		if err != nil {
 			return err
 		}
-		if err := outward.Post(ctx, client, u.String(), w.header(s, body), body); err != nil {
+		if err := httpclient.Post(ctx, client, u.String(), w.header(s, body), body); err != nil {
 			return w.explain(err)
 		}
 		if messages = messages[n:]; len(messages) > 0 {
@@ -163,7 +163,7 @@ func (w *webhook) header(s secrets, body []byte) http.Header {
 
 // explain adds to a refusal what the receiver gave as its reason, or what to check.
 func (w *webhook) explain(err error) error {
-	r, ok := errors.AsType[*outward.Refusal](err)
+	r, ok := errors.AsType[*httpclient.Refusal](err)
 	if !ok {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/unixsock"
+	"github.com/keyferry/keyferry/internal/sys/unixsock"
 )
 
 // A fake stands in for a cluster, so that tests can choose its faults. All its nodes give the same answers, in memory.

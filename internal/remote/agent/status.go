@@ -13,7 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/remote"
 	"github.com/keyferry/keyferry/internal/remote/failover"
-	"github.com/keyferry/keyferry/internal/unixsock"
+	"github.com/keyferry/keyferry/internal/sys/unixsock"
 )
 
 // A Check says what a status verifies in addition to what needs no PIN.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/activation"
 	"github.com/coreos/go-systemd/v22/daemon"
-	"github.com/keyferry/keyferry/internal/unixsock"
+	"github.com/keyferry/keyferry/internal/sys/unixsock"
 	"golang.org/x/sys/unix"
 )
 

@@ -1,6 +1,4 @@
-// Package idlegc makes an idle process collect its garbage sooner. Go lets the heap grow to twice what is in use. That saves time
-// under load, but a node is idle for most of its life, and its memory is locked.
-package idlegc
+package proc
 
 import (
 	"context"
@@ -19,8 +17,9 @@ const (
 	idlePercent, busyPercent = 25, 100 // as GOGC
 )
 
-// Run adjusts the garbage collector until ctx ends. It does nothing if GOGC is set.
-func Run(ctx context.Context) {
+// PaceGC makes an idle process collect its garbage sooner, until ctx ends. It does nothing if GOGC is set.
+// Go lets the heap grow to twice its live size, but a node is idle for most of its life, and its memory is locked.
+func PaceGC(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}

@@ -1,4 +1,4 @@
-package outward
+package httpclient
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package idlegc
+package proc
 
 import (
 	"runtime/debug"
@@ -21,7 +21,7 @@ func TestAdjust(t *testing.T) {
 	}
 }
 
-func TestRunRespectsGOGC(t *testing.T) {
+func TestPaceGCRespectsGOGC(t *testing.T) {
 	t.Setenv("GOGC", "200")
-	Run(t.Context()) // returns at once, or the test times out
+	PaceGC(t.Context()) // returns at once, or the test times out
 }

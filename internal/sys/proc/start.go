@@ -1,5 +1,5 @@
-// Package child starts programs without the capabilities that the daemon was given for itself.
-package child
+// Package proc starts child processes without the capabilities of the daemon, and protects and limits the memory of a process.
+package proc
 
 import (
 	"fmt"

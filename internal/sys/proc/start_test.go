@@ -1,4 +1,4 @@
-package child_test
+package proc_test
 
 import (
 	"os"
@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/child"
 	"github.com/keyferry/keyferry/internal/childtest"
+	"github.com/keyferry/keyferry/internal/sys/proc"
 	"golang.org/x/sys/unix"
 )
 
@@ -40,7 +40,7 @@ func TestNoCapabilities(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {
-			if got := capabilities(t, child.Start); got != "Inh=0 Prm=0 Eff=0 Amb=0" {
+			if got := capabilities(t, proc.Start); got != "Inh=0 Prm=0 Eff=0 Amb=0" {
 				t.Errorf("the child has %s", got)
 			}
 			if got := capabilities(t, (*exec.Cmd).Start); got != "Inh=400 Prm=400 Eff=400 Amb=400" {
@@ -57,7 +57,7 @@ func TestOtherwiseUnchanged(t *testing.T) {
 	if !strings.HasPrefix(want, "Inh=0 ") {
 		t.Skipf("user %d has inheritable capabilities: %s", os.Getuid(), want)
 	}
-	if got := capabilities(t, child.Start); got != want {
+	if got := capabilities(t, proc.Start); got != want {
 		t.Errorf("the child has %s, want %s", got, want)
 	}
 }

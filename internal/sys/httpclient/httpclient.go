@@ -1,5 +1,5 @@
-// Package outward calls the servers that the configuration file names.
-package outward
+// Package httpclient calls the servers that the configuration file names.
+package httpclient
 
 import (
 	"bytes"
