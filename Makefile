@@ -31,7 +31,7 @@ build: ## build bin/keyferry, and for PKCS#11 clients bin/keyferry-client and bi
 	pkcs11/build bin/keyferry-pkcs11.so
 
 deb: deps-build ## build the Debian packages and their checksums in dist/; outside a git checkout, give VERSION=v1.2.3
-	GO=$(GO) $(GO) run -buildvcs=false ./internal/packaging $(VERSION) $(DIST)
+	GO=$(GO) $(GO) run -buildvcs=false ./internal/dev/packaging $(VERSION) $(DIST)
 
 demo: deps-demo build ## run three nodes with SoftHSM2 on this machine, with example keys and backups; CARDS=1 adds software cards
 	$(BIN) demo --story $(if $(CARDS),--cards) --dir $(DEMO_DIR) --port-base $(PORT_BASE) --ready $(DEMO_DIR)/ready.json
@@ -55,8 +55,8 @@ test: deps-test vet $(REPORT) ## every test: real modules, real processes, a rea
 $(SUITES): $(REPORT) | $(RESULTS)
 $(RESULTS):
 	@mkdir -p $@
-$(REPORT): $(wildcard internal/testreport/*.go)
-	$(GO) build -o $@ ./internal/testreport
+$(REPORT): $(wildcard internal/dev/testreport/*.go)
+	$(GO) build -o $@ ./internal/dev/testreport
 
 # Memory for time. Not for the daemons, whose tests measure their memory.
 vet staticcheck $(filter-out test-daemons,$(SUITES)): export GOGC := 400
@@ -72,10 +72,10 @@ test-nodes:
 
 # go test cannot see which files the package is built from, so it must not reuse a result.
 test-deb:
-	$(GO_TEST) -count=1 ./internal/packaging
+	$(GO_TEST) -count=1 ./internal/dev/packaging
 
 test-package: deps-test ## more on the Debian package: a second build is identical, all of lintian, dpkg (as root, or with sudo), the demo from it and from go install
-	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/packaging
+	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/dev/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
 SEQUENTIAL := internal/guides internal/openapi internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile internal/preflight internal/configure
@@ -88,7 +88,7 @@ test-search:
 
 # These mostly wait, so one more runs at a time. The longest come first.
 test-packages:
-	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster $$($(GO) list ./... | grep -v $(foreach p,cmd/keyferry webconf node internal/packaging $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
+	$(GO_TEST) $(RACE) -p $$(($(JOBS) + 1)) ./hsm ./cluster $$($(GO) list ./... | grep -v $(foreach p,cmd/keyferry webconf node internal/dev/packaging $(SEQUENTIAL),-e '/keyferry/$(p)$$'))
 
 # The race detector makes whole nodes too slow for all of their tests; `make race` does that. These few cover packages by hand,
 # automatic synchronization, a lost majority and a restart.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/access"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 var (
@@ -105,7 +105,7 @@ func (m *tokenModel) may(name string, p Permission, slot string, now time.Time) 
 // Random histories of an account and its tokens. After each command, every token that ever existed has exactly the rights that the
 // model gives it, and none that its account lacks.
 func TestAPITokenModel(t *testing.T) {
-	random, allowed := rand.New(rand.NewPCG(seed.For(t), 0)), 0
+	random, allowed := rand.New(rand.NewPCG(testenv.Seed(t), 0)), 0
 	someRoles := func() (roles []RoleGrant) {
 		for _, role := range Roles() {
 			if random.IntN(3) == 0 {

@@ -9,13 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A disk that takes nothing keeps a node from voting, and does not end its process.
 func TestTermOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var full atomic.Bool
 		full.Store(true)
 		c, err := Open(Config{Dir: dir, Write: func(_ string, write func() error) error {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // What became of a deed.
@@ -56,7 +56,7 @@ var oneOrder = porcupine.NondeterministicModel{
 // it, and the audit trail has each act as often as it was done. "make soak" makes it longer; SEED repeats a run, as far as its
 // choices go.
 func TestHistories(t *testing.T) {
-	seed, rounds := seed.For(t), 3
+	seed, rounds := testenv.Seed(t), 3
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {
 		rounds, _ = strconv.Atoi(s)
 	}

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	. "github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // The search looks for sequences of actions by which people gain access to a key that nobody has granted them. It drives the real
@@ -63,7 +63,7 @@ const deepEffort = 2000
 
 // Some scenarios, breadth-first in each area, and by long sequences.
 func TestSearchDeep(t *testing.T) {
-	start, states, tried := seed.For(t), 0, 0
+	start, states, tried := testenv.Seed(t), 0, 0
 	for i, name := range thorough() {
 		t.Run(name, func(t *testing.T) {
 			sc := scenarioNamed(t, name, Protocol)
@@ -89,7 +89,7 @@ func TestSearchDeep(t *testing.T) {
 
 // Every role and pair of roles, under several sets of policies: breadth-first, then at random.
 func TestSearchWide(t *testing.T) {
-	start, all, reported := seed.For(t), scenarios(Protocol), map[string]bool{}
+	start, all, reported := testenv.Seed(t), scenarios(Protocol), map[string]bool{}
 	if factor(t) == 1 {
 		all = sample(all)
 	}

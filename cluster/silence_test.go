@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A leader that freezes is replaced in half a second. What was on its way to it is done in that time, too, and it leads no
@@ -194,7 +194,7 @@ func TestOneCandidate(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.watch, w.bad = true, newTrouble()
 		w.grow(5)
-		r := rand.New(rand.NewPCG(seed.For(t), 0))
+		r := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 		for round := range 40 {
 			w.bad.set(func() {
 				for _, from := range sorted(w.nodes) {

@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // world is a group of nodes in one process, in a synctest bubble: time passes only when everybody waits.
@@ -54,7 +54,7 @@ func inWorld(t *testing.T, f func(t *testing.T, w *world)) {
 	t.Helper()
 	dir := t.TempDir()
 	defer allowUnanswered()
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := &world{t: t, dir: dir, nodes: make(map[string]*member), known: make(map[string]*member), cuts: make(map[[2]string]bool), frozen: make(map[string]bool)}
 		w.log = slog.New(slog.NewTextHandler(testWriter{t}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		defer func() {

@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/childtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"golang.org/x/sys/unix"
 )
 
 // The capability covers the daemon but not its workers, so it must not pass for protection.
 func TestLockMemoryByCapability(t *testing.T) {
-	if !childtest.AsNobody(t, unix.CAP_IPC_LOCK) {
+	if !testenv.AsNobody(t, unix.CAP_IPC_LOCK) {
 		return
 	}
 	if err := unix.Setrlimit(unix.RLIMIT_MEMLOCK, &unix.Rlimit{}); err != nil {

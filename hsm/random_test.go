@@ -21,14 +21,14 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/miekg/pkcs11"
 )
 
 // TestOnlyWhatIsNamed fills tokens with objects at random, removes, seals, renames and sweeps keys at random, and compares each
 // attribute of everything else with what it was. "make soak" makes it longer; KEYFERRY_SEED repeats a run, as far as its choices go.
 func TestOnlyWhatIsNamed(t *testing.T) {
-	seed, rounds := seed.For(t), 2
+	seed, rounds := testenv.Seed(t), 2
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {
 		rounds, _ = strconv.Atoi(s)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -45,7 +45,7 @@ func TestKeysOverdue(t *testing.T) {
 
 // What is overdue is told once it is for longer than a moment, with its first failure and its last reason.
 func TestOverdue(t *testing.T) {
-	bubble.Test(t, testOverdue) // so that time passes
+	testenv.Bubble(t, testOverdue) // so that time passes
 }
 
 func testOverdue(t *testing.T) {

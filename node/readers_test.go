@@ -5,7 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/cardworker"
-	_ "github.com/keyferry/keyferry/internal/pivcard" // this binary is the card worker
+	_ "github.com/keyferry/keyferry/internal/dev/pivcard" // this binary is the card worker
 )
 
 // TestOwnTokensAreNoCards reloads a configuration whose library for cards shows the node's own tokens.

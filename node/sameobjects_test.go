@@ -21,7 +21,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/miekg/pkcs11"
 )
@@ -45,7 +45,7 @@ func soakSteps(t *testing.T, steps int) (uint64, iter.Seq[int]) {
 		steps = n
 	}
 	limit, _ := time.ParseDuration(os.Getenv("KEYFERRY_TIME"))
-	return seed.For(t), func(yield func(int) bool) {
+	return testenv.Seed(t), func(yield func(int) bool) {
 		began := time.Now()
 		for n := range steps {
 			if !yield(n) || limit > 0 && time.Since(began) > limit {

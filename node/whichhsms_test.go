@@ -12,7 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/pivcard"
+	"github.com/keyferry/keyferry/internal/dev/pivcard"
 	"github.com/keyferry/keyferry/node/issuing"
 )
 

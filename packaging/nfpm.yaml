@@ -1,4 +1,4 @@
-# The Debian package. internal/packaging fills the directory "root", sets the variables and runs nfpm.
+# The Debian package. internal/dev/packaging fills the directory "root", sets the variables and runs nfpm.
 name: keyferry
 version: ${DEB_VERSION}
 version_schema: none

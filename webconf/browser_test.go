@@ -22,7 +22,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/browsertest"
+	"github.com/keyferry/keyferry/internal/dev/browsertest"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/paths"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
-	model "github.com/keyferry/keyferry/internal/statemodel"
+	model "github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"

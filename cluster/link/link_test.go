@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/link/linktest"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // fabric is a set of links on loopback.
@@ -327,7 +327,7 @@ func TestLinkExpires(t *testing.T) {
 
 // What was proved once does not hold for longer than the certificates, nor under another owner.
 func TestProvedAgain(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { // so that hours pass
+	testenv.Bubble(t, func(t *testing.T) { // so that hours pass
 		f := newFabric(t)
 		l := f.link(t, "node1", f.Identity("node1").NewLeaf(t, "node1", nil))
 		node2 := f.Identity("node2")

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 func TestBackoff(t *testing.T) {
@@ -24,7 +24,7 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestWait(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		b, began := Backoff{First: time.Minute, Most: time.Hour}, time.Now()
 		if err := b.Wait(t.Context()); err != nil || time.Since(began) != time.Minute {
 			t.Errorf("waited %v: %v", time.Since(began), err)

@@ -22,7 +22,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -34,7 +34,7 @@ func TestBackupHistories(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := seed.For(t)
+	first := testenv.Seed(t)
 	for round := range rounds {
 		if !t.Run(strconv.Itoa(round), func(t *testing.T) {
 			h := newBackupHistory(t, rand.New(rand.NewPCG(first, uint64(round))))

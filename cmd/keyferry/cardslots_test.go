@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cardworker"
 	"github.com/keyferry/keyferry/internal/demo"
-	"github.com/keyferry/keyferry/internal/pivcard"
+	"github.com/keyferry/keyferry/internal/dev/pivcard"
 )
 
 const cardSlot = "root-ca"

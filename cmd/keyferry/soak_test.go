@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A soak is a cluster of three machines that suffer what is drawn at random, while programs that know nothing of it make keys
@@ -54,7 +54,7 @@ func TestSoak(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &soak{network: newNetwork(t), rand: mathrand.New(mathrand.NewPCG(seed.For(t), 0)), made: map[string]int{}, faults: map[string]int{}, acts: map[changed]*told{}}
+	s := &soak{network: newNetwork(t), rand: mathrand.New(mathrand.NewPCG(testenv.Seed(t), 0)), made: map[string]int{}, faults: map[string]int{}, acts: map[changed]*told{}}
 	defer func() {
 		if t.Failed() {
 			t.Logf("the latest faults:\n%s", strings.Join(s.latest[max(0, len(s.latest)-8):], "\n"))

@@ -207,8 +207,8 @@ var writing = map[string]string{
 	"internal/demo run":               "the demo",
 	"internal/demo writeJSON":         "the demo",
 
-	"internal/testreport run":  "make test",
-	"internal/packaging write": "make deb",
+	"internal/dev/testreport run":  "make test",
+	"internal/dev/packaging write": "make deb",
 }
 
 // TestEveryWriteIsKnown finds functions that write files and are not in the list: they may need a row in the table.
@@ -216,7 +216,7 @@ func TestEveryWriteIsKnown(t *testing.T) {
 	calls := regexp.MustCompile(`^(os\.(WriteFile|Create|CreateTemp|OpenFile|Rename|Link|Symlink|Truncate)|unix\.Rename.*|bbolt\.Open|raftboltdb\.New|.*\bdb\.(Update|Batch)|(store\.)?[wW]riteFile)$`)
 	found := map[string]bool{}
 	for _, dir := range slices.Sorted(maps.Keys(house)) {
-		if dir == "bench" || dir == "internal/pivcard" || strings.HasSuffix(dir, "test") {
+		if dir == "bench" || dir == "internal/dev/pivcard" || strings.HasSuffix(dir, "test") {
 			continue
 		}
 		files, err := filepath.Glob("../../" + dir + "/*.go")

@@ -19,7 +19,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -211,7 +211,7 @@ func TestWrites(t *testing.T) {
 	t.Parallel()
 	w := newWriters(t)
 	which := os.Getenv("KEYFERRY_WRITES")
-	chance := rand.New(rand.NewPCG(seed.For(t), 0))
+	chance := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	for _, p := range places {
 		chosen, most := p.faults(), mostWrites
 		switch {

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // TestPending: what was begun is there for a few minutes, once where it is taken, and never for nobody.
 func TestPending(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		p := newPendingTable[int](3)
 		p.Put("a", 1)
 		time.Sleep(pendingTime - time.Second)

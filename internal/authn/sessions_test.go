@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/people"
 )
 
 func TestRenewedLoginIsNotFresh(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		if (Login{}).Fresh() {
 			t.Error("no login at all is fresh")
 		}

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // TestThrottle bounds tries by address, whatever the account.
 func TestThrottle(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		th := NewThrottle()
 		count := func(address string) (n int) {
 			for range 100 {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -24,7 +24,7 @@ func TestHistories(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, complete := seed.For(t), 0
+	first, complete := testenv.Seed(t), 0
 	for round := range rounds {
 		h := history{world: newWorld(), rand: rand.New(rand.NewPCG(first, uint64(round))), kept: map[kept]bool{}}
 		for range 80 {

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/childtest"
 	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/membernote"
 	"github.com/keyferry/keyferry/node/libraries"
 )
@@ -170,7 +170,7 @@ func TestFileKeepsACL(t *testing.T) {
 func TestSoftHSM(t *testing.T) {
 	library, n := hsmtest.SoftHSMLibrary(t), newNode(t)
 	if os.Getuid() == 0 {
-		n.must(os.Chown(n.data, childtest.Nobody, childtest.Nobody))
+		n.must(os.Chown(n.data, testenv.Nobody, testenv.Nobody))
 	}
 	defer syscall.Umask(syscall.Umask(0o077))
 	choice := Choice{Module: library, Name: "node1", Host: "node1.example"}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/labstack/echo/v4"
 )
@@ -24,7 +24,7 @@ func TestOriginOf(t *testing.T) {
 
 // An incomplete body is refused after a while. A complete one leaves its handler unlimited time.
 func TestSlowForm(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var began time.Time
 		e := echo.New()
 		served := make(chan error, 1)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 var ops = Recipient{Name: "ops", Severity: "warn"}
@@ -431,7 +431,7 @@ func TestLedgerIsBounded(t *testing.T) {
 // TestRandomFaults has problems come and go among crashes, partitions, elections and failing recipients. The world judges each
 // message. Once all is repaired, each recipient must know exactly the problems that exist.
 func TestRandomFaults(t *testing.T) {
-	first, runs := seed.For(t), uint64(15)
+	first, runs := testenv.Seed(t), uint64(15)
 	if os.Getenv("KEYFERRY_SOAK") != "" {
 		runs = 500
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // A world is a model of a cluster in virtual time. Its reporters are real; Raft, the network, problems and recipients are stand-ins.
@@ -75,7 +75,7 @@ type process struct {
 // play runs a story in a cluster of so many nodes, of which node1 leads.
 func play(t *testing.T, nodes int, story func(*world)) {
 	t.Helper()
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := &world{t: t, nodes: map[string]*machine{}, leader: "node1", problems: map[string]Finding{}, history: map[string][]span{},
 			delay: map[string]time.Duration{}, broken: map[string]bool{}, tries: map[string][]time.Time{}, inbox: map[string][]Message{}}
 		for i := range nodes {

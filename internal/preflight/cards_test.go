@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/pivcard"
+	"github.com/keyferry/keyferry/internal/dev/pivcard"
 )
 
 func TestCards(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/childtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/membernote"
 	"github.com/keyferry/keyferry/internal/service"
 )
@@ -101,7 +101,7 @@ func (n *testNode) save() {
 	n.write("keyferry.toml", strings.ReplaceAll(keys+sections, "DIR", n.dir), 0o640)
 	if os.Getuid() == 0 {
 		for _, dir := range []string{n.dir, n.codes} {
-			walk(dir, func(path string) { n.must(os.Lchown(path, childtest.Nobody, childtest.Nobody)) })
+			walk(dir, func(path string) { n.must(os.Lchown(path, testenv.Nobody, testenv.Nobody)) })
 		}
 	}
 }
@@ -326,7 +326,7 @@ func TestUnit(t *testing.T) {
 	n.must(os.Chown(n.dir+"/of-root", 0, 0))
 	as := func(unit *service.Unit, groups ...uint32) []Finding {
 		unit.Env = []string{"SOFTHSM2_CONF=" + n.dir + "/softhsm2.conf"}
-		findings, err := runAs(t.Context(), request{Path: n.path, Account: service.Account{User: "nobody", UID: childtest.Nobody, GID: childtest.Nobody, Groups: groups, Unit: unit}})
+		findings, err := runAs(t.Context(), request{Path: n.path, Account: service.Account{User: "nobody", UID: testenv.Nobody, GID: testenv.Nobody, Groups: groups, Unit: unit}})
 		n.must(err)
 		return findings
 	}

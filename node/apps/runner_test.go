@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -29,7 +29,7 @@ type stage struct {
 
 // playRunner runs f beside a runner, in a bubble.
 func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s *stage)) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		s := &stage{runner: newRunner(), began: time.Now(), all: map[string]cluster.App{}, wait: map[string]string{}, fail: map[string]int{}}
 		for name, after := range after {
 			s.all[name] = cluster.App{Name: name, After: after, Restart: cluster.Restart{Kind: cluster.RestartCommand, Target: "x"}}

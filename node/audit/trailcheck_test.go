@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -52,7 +52,7 @@ func TestTrailCheck(t *testing.T) {
 
 // A node signs ten minutes after the first new entry, or when there are 500; a young trail sooner.
 func TestTrailDue(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		trail := NewTrail(&acts.Host{Node: "node1"}, nil, nil)
 		s := &cluster.State{}
 		if _, some := trail.due(s, time.Now()); some {

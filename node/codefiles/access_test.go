@@ -9,7 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/childtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"golang.org/x/sys/unix"
 )
 
@@ -43,7 +43,7 @@ func deliverToOthers(t *testing.T, wantOwner, wantGroup string) {
 }
 
 func TestOtherUserWithoutCapabilities(t *testing.T) {
-	if childtest.AsNobody(t) {
+	if testenv.AsNobody(t) {
 		deliverToOthers(t,
 			"owner: 65534 group: 65534 user::r-- user:12345:r-- group::--- mask::r-- other::---",
 			"owner: 65534 group: 65534 user::r-- user:12345:r-- group::--- group:54321:r-- mask::r-- other::---")
@@ -52,7 +52,7 @@ func TestOtherUserWithoutCapabilities(t *testing.T) {
 
 // With CAP_CHOWN alone, the daemon can neither change nor open a file that it has given away.
 func TestOtherUserWithChown(t *testing.T) {
-	if childtest.AsNobody(t, unix.CAP_CHOWN) {
+	if testenv.AsNobody(t, unix.CAP_CHOWN) {
 		deliverToOthers(t,
 			"owner: 12345 group: 54321 user::r-- group::--- other::---",
 			"owner: 12345 group: 54321 user::r-- group::r-- other::---")

@@ -14,7 +14,7 @@ import (
 	"crypto/hpke"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/tokens"
 )
@@ -199,7 +199,7 @@ func TestNodeCodes(t *testing.T) {
 
 // Shares are wiped when the time is over, and it is told once.
 func TestSharesExpire(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var expired []needKey
 		c := newCollecting()
 		c.expired = func(k needKey) { expired = append(expired, k) }

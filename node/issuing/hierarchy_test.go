@@ -19,7 +19,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -32,7 +32,7 @@ import (
 func TestHierarchies(t *testing.T) {
 	t.Parallel()
 	const usual = 12
-	first, rounds := seed.For(t), usual
+	first, rounds := testenv.Seed(t), usual
 	if s := os.Getenv("KEYFERRY_SOAK"); s != "" {
 		rounds = must(strconv.Atoi(s))
 	}

@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // simulate runs f in a world, and closes it. What it does at random follows from a seed, which a failure shows.
@@ -19,10 +18,10 @@ func simulate(t *testing.T, size simSize, f func(w *simWorld, r *rand.Rand)) {
 		dir = t.TempDir()
 	}
 	defer os.RemoveAll(dir)
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newSimWorld(t, dir, size)
 		defer w.close()
-		f(w, rand.New(rand.NewPCG(seed.For(t), 0)))
+		f(w, rand.New(rand.NewPCG(testenv.Seed(t), 0)))
 	})
 }
 

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // TestCrowd: strangers wait in a line that has an end, and people who were here before do not wait behind them.
 func TestCrowd(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCrowd()
 		c.remember("192.0.2.1, Firefox")
 		ctx, cancel := context.WithCancel(t.Context())

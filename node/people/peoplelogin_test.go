@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/pquerna/otp/totp"
@@ -50,7 +50,7 @@ func withAlice(t *testing.T, m *testNode) {
 
 // TestWaits: the first tries are free, then each wrong one costs twice the time, then an hour.
 func TestWaits(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a := New(nil, Around{})
 		var waits []time.Duration
 		for range 12 {
@@ -70,7 +70,7 @@ func TestWaits(t *testing.T) {
 
 // TestManyNames: strangers who guess names cannot fill the memory, nor push out who is made to wait.
 func TestManyNames(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a := New(nil, Around{})
 		for range lockAfter {
 			a.count("watched", "")

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // TestTurnsAreFair has one client with 100 threads and slow keys, one with 8 threads, and one with a single thread.
 func TestTurnsAreFair(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var all turns
 		var work sync.WaitGroup
 		var running atomic.Int32
@@ -58,7 +58,7 @@ func TestTurnsAreFair(t *testing.T) {
 }
 
 func TestTurnsEndWaiting(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var all turns
 		for range mostAtOnce {
 			all.take(t.Context(), "frozen", "first")

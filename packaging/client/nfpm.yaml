@@ -1,4 +1,4 @@
-# The Debian package for PKCS#11 clients. internal/packaging fills the directory "root", sets the variables and runs nfpm.
+# The Debian package for PKCS#11 clients. internal/dev/packaging fills the directory "root", sets the variables and runs nfpm.
 name: keyferry-client
 version: ${DEB_VERSION}
 version_schema: none

@@ -16,10 +16,10 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backedup"
+	model "github.com/keyferry/keyferry/internal/dev/statetest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/keytable"
 	"github.com/keyferry/keyferry/internal/reconcile"
-	"github.com/keyferry/keyferry/internal/seed"
-	model "github.com/keyferry/keyferry/internal/statemodel"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -190,7 +190,7 @@ func TestSourceIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, presences, statuses, waited := seed.For(t), map[coverage.Presence]int{}, map[backedup.Status]int{}, 0
+	first, presences, statuses, waited := testenv.Seed(t), map[coverage.Presence]int{}, map[backedup.Status]int{}, 0
 	for round := range rounds {
 		h, source := newHistory(rand.New(rand.NewPCG(first, uint64(round))), historyNodes, historySlots, historyKeys), new(Source)
 		var steps []string

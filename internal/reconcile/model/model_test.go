@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/seed"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 )
 
 // explore checks every history of up to depth more steps, and returns their number. Nodes that no step has involved yet are alike,
@@ -67,7 +67,7 @@ func TestEveryShortHistory(t *testing.T) {
 func TestLongHistories(t *testing.T) {
 	t.Parallel()
 	const steps = 60
-	first, count := seed.For(t), uint64(setting("KEYFERRY_HISTORIES", 2000))
+	first, count := testenv.Seed(t), uint64(setting("KEYFERRY_HISTORIES", 2000))
 	for seed := first; seed < first+count; seed++ {
 		r := rand.New(rand.NewPCG(seed, 0))
 		w := New(Start{Holders: r.IntN(Nodes + 1), Bare: r.IntN(2) == 0, Prompt: r.IntN(2) == 0})

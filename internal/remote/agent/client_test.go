@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/remote"
 )
 
@@ -40,7 +40,7 @@ func briefly(t *testing.T, config Config, d time.Duration) {
 }
 
 func TestRenewal(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		const day = 24 * time.Hour
 		f, config := enrolled(t)
 		first := stored(t, config).Certificate.Leaf
@@ -79,7 +79,7 @@ func TestRenewal(t *testing.T) {
 }
 
 func TestLearnsOfNodes(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		f, config := enrolled(t)
 		c := newClient(config, stored(t, config))
 		defer c.slot.Close()

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/seed"
 )
 
 const ms = time.Millisecond
@@ -247,7 +247,7 @@ func TestPIN(t *testing.T) {
 
 // TestRandomFaults has one node after the other fail in some way, while programs sign and search.
 func TestRandomFaults(t *testing.T) {
-	random := rand.New(rand.NewPCG(seed.For(t), 0))
+	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	inRig(t, "", func(r *rig) {
 		r.each(func(f *fake) { f.lists(10, true, key("k", "ca")) })
 		ctx, stop := context.WithCancel(r.Context())

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/bubble"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/remote"
 )
 
@@ -168,7 +168,7 @@ type rig struct {
 // inRig runs a test with the nodes a, b and c, once they are connected.
 func inRig(t *testing.T, name string, test func(r *rig)) {
 	t.Run(name, func(t *testing.T) {
-		bubble.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			r := &rig{T: t, a: newFake("a"), b: newFake("b"), c: newFake("c")}
 			r.fakes = []*fake{r.a, r.b, r.c}
 			r.restart()

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/childtest"
+	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/sys/proc"
 	"golang.org/x/sys/unix"
 )
@@ -34,7 +34,7 @@ func capabilities(t *testing.T, start func(*exec.Cmd) error) string {
 }
 
 func TestNoCapabilities(t *testing.T) {
-	if !childtest.AsNobody(t, unix.CAP_NET_BIND_SERVICE) {
+	if !testenv.AsNobody(t, unix.CAP_NET_BIND_SERVICE) {
 		return
 	}
 	var wg sync.WaitGroup

@@ -105,9 +105,9 @@ func TestShellcheck(t *testing.T) {
 	}
 	scripts, err := filepath.Glob("packaging/debian/*")
 	must(t, err)
-	scripts = append(scripts, "packaging/client/debian/postinst", "packaging/client/debian/prerm", "packaging/client/debian/postrm", "internal/packaging/testdata/dpkg-client.sh")
+	scripts = append(scripts, "packaging/client/debian/postinst", "packaging/client/debian/prerm", "packaging/client/debian/postrm", "internal/dev/packaging/testdata/dpkg-client.sh")
 	scripts = append(scripts, "packaging/installtest/run", "packaging/installtest/machines.sh", "packaging/installtest/steps.sh")
-	run(t, ".", "shellcheck", append(scripts, "packaging/version", "internal/packaging/testdata/dpkg.sh")...)
+	run(t, ".", "shellcheck", append(scripts, "packaging/version", "internal/dev/packaging/testdata/dpkg.sh")...)
 }
 
 func TestUnit(t *testing.T) {

@@ -1,5 +1,4 @@
-// Package seed chooses where the random choices of a test start.
-package seed
+package testenv
 
 import (
 	"math/rand/v2"
@@ -8,9 +7,9 @@ import (
 	"testing"
 )
 
-// For returns the seed of a test and logs it. It is fixed, so that a change fails only for what it has changed. Long runs
+// Seed returns the seed of a test and logs it. It is fixed, so that a change fails only for what it has changed. Long runs
 // (KEYFERRY_SOAK, KEYFERRY_HISTORIES) get a random one. KEYFERRY_SEED overrides both.
-func For(t testing.TB) uint64 {
+func Seed(t testing.TB) uint64 {
 	t.Helper()
 	seed, err := choose()
 	if err != nil {

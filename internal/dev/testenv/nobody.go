@@ -1,5 +1,4 @@
-// Package childtest runs a test with the privileges of a daemon under systemd.
-package childtest
+package testenv
 
 import (
 	"os"

@@ -6,5 +6,5 @@
 //
 // The package has only tests and imports nothing else of Keyferry, so it is quick to run after moving a file:
 //
-//	go test ./internal/doclinks
+//	go test ./internal/dev/doclinks
 package doclinks

@@ -18,7 +18,7 @@ var shared string
 func TestMain(m *testing.M) {
 	var err error
 	if shared, err = os.MkdirTemp("", "keyferry-package-"); err == nil {
-		err = os.Chdir("../..")
+		err = os.Chdir("../../..")
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

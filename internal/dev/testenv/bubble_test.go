@@ -1,4 +1,4 @@
-package bubble
+package testenv
 
 import (
 	"runtime"
@@ -10,7 +10,7 @@ import (
 // Goroutines that read expired timers at the same moment do not crash the race detector.
 func TestExpiredTimers(t *testing.T) {
 	before := runtime.GOMAXPROCS(0)
-	Test(t, func(t *testing.T) {
+	Bubble(t, func(t *testing.T) {
 		if n := runtime.GOMAXPROCS(0); race && n != 1 {
 			t.Errorf("the bubble has %d processors", n)
 		}

@@ -1,6 +1,6 @@
-// Package statemodel makes replicated states for tests and benchmarks, of sizes that real nodes on one machine cannot reach. A change
+// Package statetest makes replicated states for tests and benchmarks, of sizes that real nodes on one machine cannot reach. A change
 // makes a new state that shares what has not changed, as a command does.
-package statemodel
+package statetest
 
 import (
 	"crypto/sha256"

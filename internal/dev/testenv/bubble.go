@@ -1,5 +1,5 @@
-// Package bubble runs tests in virtual time.
-package bubble
+// Package testenv gives tests virtual time, a seed for random choices, and an unprivileged process.
+package testenv
 
 import (
 	"runtime"
@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 )
 
-// Test is synctest.Test, but on one processor under the race detector. In Go 1.26, all timers of a bubble share one context of
+// Bubble is synctest.Test, but on one processor under the race detector. In Go 1.26, all timers of a bubble share one context of
 // the detector, and the process can crash when two processors run such timers at once (https://go.dev/issue/78156).
 // The detector still finds races: it compares the order of accesses, which need not be simultaneous.
-func Test(t *testing.T, f func(t *testing.T)) {
+func Bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	if race {
 		enter()

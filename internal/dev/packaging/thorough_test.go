@@ -163,7 +163,7 @@ func TestDpkg(t *testing.T) {
 	dir := t.TempDir()
 	// The same files in a later version.
 	run(t, dir, "sh", "-c", `cp -a "$0" next && sed -i 's/^Version: .*/Version: 999/' next/DEBIAN/control && dpkg-deb -Znone --root-owner-group -b next next.deb`, string(b.root))
-	args := []string{"unshare", "--mount", "--net", "sh", "internal/packaging/testdata/dpkg.sh", t.TempDir(), b.deb, dir + "/next.deb"}
+	args := []string{"unshare", "--mount", "--net", "sh", "internal/dev/packaging/testdata/dpkg.sh", t.TempDir(), b.deb, dir + "/next.deb"}
 	if os.Getuid() != 0 {
 		args = append([]string{"sudo"}, args...)
 	}

@@ -15,7 +15,7 @@ import (
 
 // TestRepository checks all Markdown files that git tracks.
 func TestRepository(t *testing.T) {
-	const root = "../.."
+	const root = "../../.."
 	fsys := os.DirFS(root)
 	if _, err := fs.Stat(fsys, ".git"); errors.Is(err, fs.ErrNotExist) {
 		t.Skip("not a git checkout")
