@@ -9,8 +9,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/httperr"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -32,7 +32,7 @@ func TestWhoCanUse(t *testing.T) {
 	vera.get("/slots/CA").wants(t, http.StatusOK, "Who can use the keys of this slot", "As security officer: alice and sofie")
 
 	for _, path := range []string{"/slots/CA/key/root/access", "/slots/CA/access"} {
-		var answer whocan.Answer
+		var answer explain.Answer
 		api.ask(http.MethodGet, path, nil, http.StatusOK, &answer)
 		if !slices.ContainsFunc(answer.Grants, func(g access.Grant) bool { return g.Way == access.Role && g.Name == "carl" }) || !answer.Enforced {
 			t.Errorf("%s: %+v", path, answer)
@@ -68,9 +68,9 @@ func TestWhoCanUse(t *testing.T) {
 	if r := carl.post("/slots/CA/remove", "confirm", "on"); r.status != http.StatusSeeOther {
 		t.Fatalf("remove: %d %s", r.status, r.text())
 	}
-	var answer whocan.Answer
+	var answer explain.Answer
 	api.ask(http.MethodGet, "/slots/CA/key/root/access", nil, http.StatusOK, &answer)
-	if answer.Key != fp || !slices.ContainsFunc(answer.Sections, func(s whocan.Section) bool {
+	if answer.Key != fp || !slices.ContainsFunc(answer.Sections, func(s explain.Section) bool {
 		return s.Title == "Removed tokens" && strings.Contains(s.Lines[0].Who, "node1")
 	}) {
 		t.Errorf("after the removal: %+v", answer)

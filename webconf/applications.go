@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/internal/listing"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -237,7 +237,7 @@ func putApplication(c *call, a cluster.App, old *cluster.App, f *form, replaces 
 
 // warnOfCodes says which codes an application keeps although it no longer gets them.
 func (c *call) warnOfCodes(before, after cluster.App) {
-	if text := whocan.KeepsCodes(before, after); text != "" {
+	if text := explain.KeepsCodes(before, after); text != "" {
 		c.warn(text)
 	}
 }

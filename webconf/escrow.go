@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/listing"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -183,7 +183,7 @@ type escrowedView struct {
 	Node     string   // to which it is recovered
 	Slots    []string // of that node
 	Approval string
-	Access   whocan.Answer
+	Access   explain.Answer
 }
 
 func escrowedPage(c *call) error { return showEscrowed(c, newForm("recover", nil)) }
@@ -223,7 +223,7 @@ func recoverKey(c *call) error {
 		return c.again(f, "slot", err, showEscrowed)
 	}
 	label := strings.TrimPrefix(job.Object, "slot/")
-	if text := whocan.TakesOver(before.Slots[label], c.m.State().Slots[label]); text != "" {
+	if text := explain.TakesOver(before.Slots[label], c.m.State().Slots[label]); text != "" {
 		return c.done(paths.Job(job.ID), text)
 	}
 	return c.redirect(paths.Job(job.ID))

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/keylist"
 	"github.com/keyferry/keyferry/internal/p11uri"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -37,7 +37,7 @@ type keyView struct {
 	BackedUp backedup.Fallback
 	Sealing  string // what it waits for before it is sealed
 
-	Access  whocan.Answer
+	Access  explain.Answer
 	History []keylist.Event
 	URI     string // empty if this node does not know the names on the token
 	NoLabel bool   // the URI lacks the label, because the token cannot be read

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/internal/overview"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
@@ -149,10 +149,10 @@ func approvalPages(v *situation.Situation, text string) []page {
 		change(func(a *approvals.View) { a.MayDecide, a.Voted, a.Votes = true, true, nil }),
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Exactly = true, true, "" }),
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Has = true, true, 2 }),
-		change(func(a *approvals.View) { a.Needs, a.Access = 0, &whocan.Outlook{Summary: text, Warning: text} }),
+		change(func(a *approvals.View) { a.Needs, a.Access = 0, &explain.Outlook{Summary: text, Warning: text} }),
 		change(func(a *approvals.View) {
 			a.From, a.Requires = []string{text, "ca"}, []cluster.Requirement{{Act: text, Role: text, Signed: true, Needs: 2}, {Act: "seat.level", Officer: true, Role: cluster.SecurityOfficer, Needs: 1}}
-			a.Access = &whocan.Outlook{Summary: text, Sections: []whocan.Section{{Title: text, Note: text, Lines: []whocan.Line{{Who: text, How: text, Before: text, Names: []string{text, "b"}}}}}}
+			a.Access = &explain.Outlook{Summary: text, Sections: []explain.Section{{Title: text, Note: text, Lines: []explain.Line{{Who: text, How: text, Before: text, Names: []string{text, "b"}}}}}}
 		}),
 		change(func(a *approvals.View) {
 			key := approvals.Key{Slot: text, Label: text, Type: "EC P-384", Fingerprint: fmt.Sprintf("%064x", 8)}

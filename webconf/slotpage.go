@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/listing"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/modules"
@@ -92,7 +92,7 @@ type slotView struct {
 	Waiting  int           // keys that wait for a person
 	Guests   []slots.Guest // tokens that wait to take part
 	Tasks    []issuing.Task
-	Access   whocan.Answer
+	Access   explain.Answer
 }
 
 // A slotNode is a node with its token, if it has one.

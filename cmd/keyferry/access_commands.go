@@ -3,8 +3,8 @@ package main
 import (
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/spf13/cobra"
 )
 
@@ -29,7 +29,7 @@ func (a *app) slotAccess() *cobra.Command {
 	})
 }
 
-func accessTable(a whocan.Answer, row func(...any)) {
+func accessTable(a explain.Answer, row func(...any)) {
 	if a.Key == "" {
 		row("Who can use the keys of slot " + a.Slot)
 	} else {
@@ -47,7 +47,7 @@ func accessTable(a whocan.Answer, row func(...any)) {
 	}
 }
 
-func accessSections(sections []whocan.Section, row func(...any)) {
+func accessSections(sections []explain.Section, row func(...any)) {
 	for _, s := range sections {
 		row("")
 		row(s.Title)

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/node/approvals"
 )
 
@@ -22,7 +22,7 @@ func accessByCommand(t *testing.T, d *testDemo) {
 			}
 		}
 	}
-	if a := asJSON[whocan.Answer](t, d, 0, "keys", "access", demoCA, "foreign"); a.Key == "" || !a.Enforced || len(a.Grants) == 0 {
+	if a := asJSON[explain.Answer](t, d, 0, "keys", "access", demoCA, "foreign"); a.Key == "" || !a.Enforced || len(a.Grants) == 0 {
 		t.Errorf("as JSON: %+v", a)
 	}
 	d.says(t, 0, "Usage: keyferry keys access SLOT KEY", "", "keys", "access", demoCA)
@@ -38,7 +38,7 @@ func accessByCommand(t *testing.T, d *testDemo) {
 func TestRequestIsExplained(t *testing.T) {
 	v := approvals.View{State: cluster.ApprovalWaiting, From: []string{"ca"},
 		Requires: []cluster.Requirement{{Act: "escrow.recover", Role: cluster.Auditor, Has: 1, Needs: 1}, {Act: "account.put", Officer: true, Role: cluster.SecurityOfficer, Needs: 1}},
-		Access:   &whocan.Outlook{Summary: "As crypto officer: tess", Sections: []whocan.Section{{Title: "Keys from slot ca", Lines: []whocan.Line{{Who: "tess", How: strings.Repeat("long ", 50), Before: "less"}}}}}}
+		Access:   &explain.Outlook{Summary: "As crypto officer: tess", Sections: []explain.Section{{Title: "Keys from slot ca", Lines: []explain.Line{{Who: "tess", How: strings.Repeat("long ", 50), Before: "less"}}}}}}
 	var out strings.Builder
 	a := &app{out: &out, format: "table"}
 	if err := a.print(v, func(row func(...any)) { approvalsTable([]approvals.View{v}, row); approvalTable(v, row) }); err != nil {

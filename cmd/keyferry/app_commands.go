@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/spf13/cobra"
 )
 
@@ -188,7 +188,7 @@ func changeApp[Q, A any](ctx context.Context, a *app, op api.Op[Q, A], q Q, name
 		return err
 	}
 	if i := slices.IndexFunc(list, func(app cluster.App) bool { return app.Name == name }); i >= 0 {
-		a.note(whocan.KeepsCodes(list[i], after))
+		a.note(explain.KeepsCodes(list[i], after))
 	}
 	return nil
 }

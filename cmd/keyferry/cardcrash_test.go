@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
 )
@@ -193,10 +193,10 @@ func (c *cardCluster) differentClaims(at *cardNode, slot string, nodes []string)
 			differ = append(differ, fmt.Sprintf("the custodians' page has for %s: %q", n.name, rows))
 		}
 	}
-	var who whocan.Answer
+	var who explain.Answer
 	c.read(at, &who, "keys", "access", slot, "root")
-	passphrases := slices.ContainsFunc(who.Sections, func(s whocan.Section) bool {
-		return slices.ContainsFunc(s.Lines, func(l whocan.Line) bool {
+	passphrases := slices.ContainsFunc(who.Sections, func(s explain.Section) bool {
+		return slices.ContainsFunc(s.Lines, func(l explain.Line) bool {
 			return strings.Contains(l.How, "rebuild the shared code") && !strings.Contains(l.How, "smart card")
 		})
 	})

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/spf13/cobra"
@@ -148,7 +148,7 @@ says how many. Run the command once to ask for the approval, and again when it i
 			if err != nil {
 				return err
 			}
-			a.note(whocan.TakesOver(before[job.Object], after[job.Object]))
+			a.note(explain.TakesOver(before[job.Object], after[job.Object]))
 			if _, err := a.wait(c.Context(), cl, job.Job); err != nil {
 				return err
 			}

@@ -3,8 +3,8 @@ package api
 import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backedup"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -26,7 +26,7 @@ type GetKeyResponse struct {
 
 // GetKeyAccess returns who can use or obtain a key, and how. The key may be one that is only in
 // escrow or on removed tokens.
-var GetKeyAccess = declare[whocan.Answer](Spec{
+var GetKeyAccess = declare[explain.Answer](Spec{
 	Name: "GetKeyAccess", Summary: "Show who can use a key",
 	Method: get, Path: "/slots/:slot/key/:key/access", May: cluster.MayView, Reach: Network,
 }, exampleKey)

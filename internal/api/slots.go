@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
@@ -111,7 +111,7 @@ var TestSlot = declare[modules.SlotTest](Spec{
 }, exampleSlot)
 
 // GetSlotAccess returns who can use or obtain the keys of a slot, also of a removed one.
-var GetSlotAccess = declare[whocan.Answer](Spec{
+var GetSlotAccess = declare[explain.Answer](Spec{
 	Name: "GetSlotAccess", Summary: "Show who can use the keys of a slot",
 	Method: get, Path: "/slots/:slot/access", May: cluster.MayView, Reach: Network,
 }, exampleSlot)

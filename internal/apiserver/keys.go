@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keysync"
@@ -54,11 +54,11 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	}, err
 }
 
-func getKeyAccess(c *call, q api.KeyRef) (whocan.Answer, error) {
+func getKeyAccess(c *call, q api.KeyRef) (explain.Answer, error) {
 	s := c.situation()
 	fp, err := c.findKey(q)
 	if errors.Is(err, cluster.NotFound) {
-		switch absent := whocan.Absent(s.State, q.Slot, q.Key); {
+		switch absent := explain.Absent(s.State, q.Slot, q.Key); {
 		case len(absent) == 1:
 			fp, err = absent[0], nil
 		case len(absent) > 1:
@@ -66,7 +66,7 @@ func getKeyAccess(c *call, q api.KeyRef) (whocan.Answer, error) {
 		}
 	}
 	if err != nil {
-		return whocan.Answer{}, err
+		return explain.Answer{}, err
 	}
 	return s.WhoCan().Key(q.Slot, fp), nil
 }

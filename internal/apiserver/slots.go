@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/httperr"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
@@ -108,10 +108,10 @@ func testSlot(c *call, q api.SlotRef) (modules.SlotTest, error) {
 	return c.m.Modules.TestSlot(c.ctx, c.actor, q.Slot)
 }
 
-func getSlotAccess(c *call, q api.SlotRef) (whocan.Answer, error) {
+func getSlotAccess(c *call, q api.SlotRef) (explain.Answer, error) {
 	s := c.situation()
 	if _, ok := s.State.Slots[q.Slot]; !ok && len(c.m.Slots.Removed(q.Slot)) == 0 {
-		return whocan.Answer{}, httperr.NotFound("there is no slot %q in this cluster", q.Slot)
+		return explain.Answer{}, httperr.NotFound("there is no slot %q in this cluster", q.Slot)
 	}
 	return s.WhoCan().Slot(q.Slot), nil
 }

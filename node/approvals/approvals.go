@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/whocan"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -53,7 +53,7 @@ type View struct {
 
 	From     []string              `json:"from,omitempty"`     // the slots that its keys come from
 	Requires []cluster.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
-	Access   *whocan.Outlook       `json:"access,omitempty"`   // who would gain access; only while it waits
+	Access   *explain.Outlook      `json:"access,omitempty"`   // who would gain access; only while it waits
 
 	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
 	Stalled  string `json:"stalled,omitempty"`  // set if waiting cannot succeed: the reason, and what the requester can do
@@ -114,7 +114,7 @@ func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node s
 	v.Approved = v.Ready()
 	v.Keys, v.From = askedKeys(s, a), a.From.Items()
 	if v.State == cluster.ApprovalWaiting {
-		v.Requires, v.Access = s.Requirements(a), new(whocan.Request(s, a))
+		v.Requires, v.Access = s.Requirements(a), new(explain.Request(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
 		if v.Needs == 0 && len(v.Access.Sections) == 0 { // "nobody" would also be the answer for what is no longer possible
 			v.Access = nil

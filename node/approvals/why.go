@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backedup"
-	"github.com/keyferry/keyferry/internal/whocan"
 )
 
 // A Progress counts the approvals of a request.
@@ -46,12 +46,12 @@ func (v View) stalled() string {
 func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 	switch c := a.Asks().(type) {
 	case *cluster.PutApp:
-		notes = append(notes, whocan.KeepsCodes(s.Apps[c.App.Name], c.App))
+		notes = append(notes, explain.KeepsCodes(s.Apps[c.App.Name], c.App))
 	case *cluster.RemoveApp:
-		notes = append(notes, whocan.KeepsCodes(s.Apps[c.Name], cluster.App{}))
+		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], cluster.App{}))
 	case *cluster.BeginAct:
 		if slot, there := s.Slots[a.Slot]; there { // a new slot loses nobody
-			notes = append(notes, whocan.TakesOver(slot, s.Inherited(a)))
+			notes = append(notes, explain.TakesOver(slot, s.Inherited(a)))
 		}
 	case *cluster.ForgetSlot:
 		for _, slot := range append(slices.Collect(maps.Values(s.Removed)), s.Slots[c.Slot]) {

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backedup"
 	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/keyferry/keyferry/internal/webcert"
-	"github.com/keyferry/keyferry/internal/whocan"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -195,6 +195,6 @@ const (
 )
 
 // WhoCan returns what is needed to find out who can use a key.
-func (v *Situation) WhoCan() whocan.Moment {
-	return whocan.Moment{State: v.State, Now: v.Now, Offline: v.Silent()}
+func (v *Situation) WhoCan() explain.Moment {
+	return explain.Moment{State: v.State, Now: v.Now, Offline: v.Silent()}
 }

@@ -1,7 +1,7 @@
-// Package whocan says in plain English who can use or obtain keys, and who would after a request for approval.
+// Package explain says in plain English who can use or obtain keys, and who would after a request for approval.
 //
 // It decides nothing: package cluster derives the grants. Pages, the command line and the API show the same sentences.
-package whocan
+package explain
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package whocan
+package explain
 
 import (
 	"encoding/json"
@@ -224,7 +224,7 @@ func TestPlannedSize(t *testing.T) {
 
 // TestEveryWay fails for a way that has no sentence of its own.
 func TestEveryWay(t *testing.T) {
-	source, err := os.ReadFile("../access/grant.go")
+	source, err := os.ReadFile("../grant.go")
 	ways := regexp.MustCompile(`Way = "(.*?)"`).FindAllSubmatch(source, -1)
 	if err != nil || len(ways) < 10 {
 		t.Fatalf("%d ways: %v", len(ways), err)
