@@ -78,7 +78,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/dev/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/guides internal/openapi internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile internal/preflight internal/configure
+SEQUENTIAL := internal/guides internal/api/openapi internal/reconcile/model syncpkg pubkey internal/backedup internal/certs internal/keyfile internal/preflight internal/configure
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
@@ -100,7 +100,7 @@ test-race-nodes:
 test-client: deps-test ## a client from oapi-codegen creates a key, moves a package and downloads a backup over HTTPS
 	KEYFERRY_CLIENT=1 $(GO) test -run '^TestRemote$$/^generated_client$$' -count=1 -v -timeout 20m ./cmd/keyferry
 
-examples: deps-test ## take the missing responses in internal/openapi/examples.json from real nodes; delete one there to renew it
+examples: deps-test ## take the missing responses in internal/api/openapi/examples.json from real nodes; delete one there to renew it
 	KEYFERRY_EXAMPLES=1 $(GO) test -run '^TestRecordedAnswers$$' -count=1 ./cmd/keyferry
 	$(MAKE) docs
 
@@ -241,8 +241,8 @@ all-screenshots: deps-test ## a picture of each page to screenshots/: light, dar
 	KEYFERRY_SCREENSHOTS=$(CURDIR)/screenshots $(GO) test -run '^TestPagesInABrowser$$' -count=1 ./webconf
 
 docs: ## write the OpenAPI document, docs/api and the API's table of permissions, docs/settings.md, and the tables in the guides on notifications and HSMs
-	$(GO) test ./internal/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
-	$(GO) test ./internal/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
+	$(GO) test ./internal/api/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
+	$(GO) test ./internal/api/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
 	$(GO) test ./internal/config -run '^TestSettingsReference$$' -count=1 -update
 	$(GO) test ./webconf/situation -run '^TestGuideHasAllKinds$$' -count=1 -update
 	$(GO) test ./hsm -run '^TestPairs$$' -count=1 -update

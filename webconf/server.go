@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/apiserver"
+	"github.com/keyferry/keyferry/internal/api/apiserver"
 	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/internal/httpserve"

@@ -24,8 +24,8 @@ var promises = map[string]string{
 	"test guesses for a slot that requires smart cards":  "cmd/keyferry/TestCardsOpenSlots cmd/keyferry/TestKilledWhileChangingToCards",
 	"find private keys":                                  "cmd/keyferry/TestDemo",
 
-	"approve, or create a login, token, signing client or invitation":        "cluster/TestAuthorization cluster/TestAPITokenRefusals internal/apiserver/TestServer",
-	"use it after it has expired, or after a revocation that the node knows": "cluster/TestAPITokenEnds internal/apiserver/TestServer cmd/keyferry/TestRemote",
+	"approve, or create a login, token, signing client or invitation":        "cluster/TestAuthorization cluster/TestAPITokenRefusals internal/api/apiserver/TestServer",
+	"use it after it has expired, or after a revocation that the node knows": "cluster/TestAPITokenEnds internal/api/apiserver/TestServer cmd/keyferry/TestRemote",
 
 	"change other keys, or use a right that it lacks":          "cluster/TestClientActs node/signing/TestPKCS11Clients",
 	"do what needs approval":                                   search + " cluster/TestClientActs",

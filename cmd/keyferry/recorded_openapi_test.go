@@ -18,7 +18,7 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 )
 
-const examplesFile = "../../internal/openapi/examples.json"
+const examplesFile = "../../internal/api/openapi/examples.json"
 
 // tolerated are the requests that the server accepts as released, and that the document does not offer.
 var tolerated = []string{"POST /slots/:label/rotation: other case", "POST /slots/:label/rotation: null"}

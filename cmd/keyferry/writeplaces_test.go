@@ -185,9 +185,9 @@ var writing = map[string]string{
 	"internal/configure save":      "as above",
 	"internal/configure prepare":   "as above",
 
-	"hsm startProcess":                   "a lock, without contents",
-	"internal/sys/unixsock createSocket": "a name; the next start makes it anew",
-	"internal/apiserver inspectPackage":  "a copy that is deleted at once",
+	"hsm startProcess":                      "a lock, without contents",
+	"internal/sys/unixsock createSocket":    "a name; the next start makes it anew",
+	"internal/api/apiserver inspectPackage": "a copy that is deleted at once",
 
 	"identity writeFile":         "files that people carry: whole or not at all, and the command says so",
 	"identity PutRequest":        "as above",

@@ -16,7 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "write the OpenAPI document and the reference")
 
-const root = "../.."
+const root = "../../.."
 
 func TestDocumentIsCurrent(t *testing.T) {
 	var examples map[string]json.RawMessage
