@@ -23,7 +23,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -77,7 +77,7 @@ func largePages(b *testing.B, t *table) {
 	m := c.nodes[0]
 	began := time.Now()
 	list := m.Keys.Coverage()
-	backedup.Of(m.State())
+	catalog.Of(m.State())
 	t.add("comparing all keys and backups without a cache", ms(time.Since(began)), "", "")
 	pages := []struct {
 		name, path, shows string

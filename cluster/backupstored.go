@@ -3,7 +3,7 @@ package cluster
 import "time"
 
 // Each node keeps a catalog of its stored backups, and reports only what the others need: for each key, the newest file that restores
-// it. So the state grows with the keys, not with the backups. Package internal/backedup reads and writes these reports.
+// it. So the state grows with the keys, not with the backups. Package internal/backups/catalog reads and writes these reports.
 
 // BackedUp is which stored backups of a node restore the keys of a slot.
 type BackedUp struct {

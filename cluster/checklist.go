@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// After a restore, a checklist says what is left to do. Package internal/checklist derives it from the State, which keeps only what
+// After a restore, a checklist says what is left to do. Package internal/backups/checklist derives it from the State, which keeps only what
 // cannot be derived: where the lost keys are, what people have dismissed, and that the checklist is finished.
 
 // Items of the checklist.

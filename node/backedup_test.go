@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/store"
@@ -27,9 +27,9 @@ func listedKey(t *testing.T, m *Member, slot, label string) string {
 	return fp
 }
 
-func awaitBackedUp(t *testing.T, m *Member, slot, fp string, want backedup.Status) (k backedup.Key) {
+func awaitBackedUp(t *testing.T, m *Member, slot, fp string, want catalog.Status) (k catalog.Key) {
 	t.Helper()
-	nodetest.Eventually(t, "the key is "+string(want), func() bool { k = backedup.OfKey(m.State(), slot, fp); return k.Status == want })
+	nodetest.Eventually(t, "the key is "+string(want), func() bool { k = catalog.OfKey(m.State(), slot, fp); return k.Status == want })
 	return k
 }
 
@@ -65,20 +65,20 @@ func TestLastBackupOfAKey(t *testing.T) {
 	}
 	deactivate()
 	code := recoveryCode(t, m)
-	nodetest.Eventually(t, "the first backup", func() bool { return backedup.Of(m.State()).Guards == backedup.Local })
-	if k := backedup.OfKey(m.State(), "ca", root); k.Status != backedup.Missing || k.Cause != backedup.Closed {
+	nodetest.Eventually(t, "the first backup", func() bool { return catalog.Of(m.State()).Guards == catalog.Local })
+	if k := catalog.OfKey(m.State(), "ca", root); k.Status != catalog.Missing || k.Cause != catalog.Closed {
 		t.Fatalf("in a closed slot: %+v", k)
 	}
 	if err := m.Slots.Activate(t.Context(), console, "ca", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
-	awaitBackedUp(t, m, "ca", root, backedup.Local)
+	awaitBackedUp(t, m, "ca", root, catalog.Local)
 	deactivate()
 	var later []string
 	for _, label := range []string{"a", "b", "c", "d", "e"} {
-		later = append(later, awaitBackedUp(t, m, "auto", listedKey(t, m, "auto", label), backedup.Local).Backup.File)
+		later = append(later, awaitBackedUp(t, m, "auto", listedKey(t, m, "auto", label), catalog.Local).Backup.File)
 	}
-	last := awaitBackedUp(t, m, "ca", root, backedup.Local).Backup.File
+	last := awaitBackedUp(t, m, "ca", root, catalog.Local).Backup.File
 	nodetest.Eventually(t, "backups that no key needs are deleted", func() bool { _, err := os.Stat(filepath.Join(dir, later[0])); return err != nil })
 
 	// A drill of the newest one is incomplete, and says where the key is.
@@ -96,7 +96,7 @@ func TestLastBackupOfAKey(t *testing.T) {
 		runs := m.State().Backup.Runs["node1"]
 		return len(runs) == 1 && runs[0].Target == "nas" && runs[0].Guards != ""
 	})
-	if k := backedup.OfKey(m.State(), "ca", root); k.Backup.File != last || k.Status != backedup.Local {
+	if k := catalog.OfKey(m.State(), "ca", root); k.Backup.File != last || k.Status != catalog.Local {
 		t.Errorf("after a destination was added: %+v", k)
 	}
 
@@ -109,7 +109,7 @@ func TestLastBackupOfAKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	m = startedWith(t, m) // which surveys at once
-	nodetest.Eventually(t, "the damaged backup does not count", func() bool { return backedup.OfKey(m.State(), "ca", root).Backup.File != last })
+	nodetest.Eventually(t, "the damaged backup does not count", func() bool { return catalog.OfKey(m.State(), "ca", root).Backup.File != last })
 }
 
 // TestBackupsOfAnOlderProgram: a backup without a record counts once the node has read it. Where its manifest does not tell which
@@ -125,13 +125,13 @@ func TestBackupsOfAnOlderProgram(t *testing.T) {
 	newKey(t, m, "mixed", fixed)
 	whole, mixed := listedKey(t, m, "whole", "root"), listedKey(t, m, "mixed", "issuing")
 	code := recoveryCode(t, m)
-	file := awaitBackedUp(t, m, "mixed", mixed, backedup.Local).Backup.File
+	file := awaitBackedUp(t, m, "mixed", mixed, catalog.Local).Backup.File
 	if err := m.host.Store.Drop(store.BackupFiles, "nas/"+file); err != nil {
 		t.Fatal(err)
 	}
 	m = startedWith(t, m) // its slots are closed now
-	awaitBackedUp(t, m, "mixed", mixed, backedup.Missing)
-	if k := awaitBackedUp(t, m, "whole", whole, backedup.Local); k.Backup.File != file {
+	awaitBackedUp(t, m, "mixed", mixed, catalog.Missing)
+	if k := awaitBackedUp(t, m, "whole", whole, catalog.Local); k.Backup.File != file {
 		t.Errorf("%+v", k)
 	}
 	b, err := os.ReadFile(filepath.Join(dir, file))
@@ -141,7 +141,7 @@ func TestBackupsOfAnOlderProgram(t *testing.T) {
 	if _, err := drill(t, m, b, code); err != nil {
 		t.Fatal(err)
 	}
-	awaitBackedUp(t, m, "mixed", mixed, backedup.Local)
+	awaitBackedUp(t, m, "mixed", mixed, catalog.Local)
 }
 
 // TestBackupAfterClockWasAhead: a backup that is dated in the future stops neither the schedule, nor is it taken for the newest.
@@ -153,12 +153,12 @@ func TestBackupAfterClockWasAhead(t *testing.T) {
 	fp := listedKey(t, m, "auto", "tls")
 	skew.Store(int64(5 * 24 * time.Hour))
 	recoveryCode(t, m)
-	ahead := awaitBackedUp(t, m, "auto", fp, backedup.Local).Backup
+	ahead := awaitBackedUp(t, m, "auto", fp, catalog.Local).Backup
 	nodetest.Eventually(t, "the backup has ended", func() bool { return !m.Backups.Runs()[0].Good.IsZero() })
 	skew.Store(0)
 	listedKey(t, m, "auto", "later") // so that the node looks at the schedule now
 	nodetest.Eventually(t, "a backup with the right date is the newest", func() bool {
-		return backedup.OfKey(m.State(), "auto", fp).Backup.Created.Before(ahead.Created)
+		return catalog.OfKey(m.State(), "auto", fp).Backup.Created.Before(ahead.Created)
 	})
 	if slices.ContainsFunc(m.Backups.Runs(), func(r cluster.BackupRun) bool { return r.Error != "" }) {
 		t.Errorf("%+v", m.Backups.Runs())

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -175,18 +175,18 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 	}
 	files := map[*Member][]byte{}
 	step("backed up", func(t *testing.T) {
-		all := func(m *Member, f func(backedup.Key) bool) bool {
-			keys := backedup.OfSlot(m.State(), "pki")
-			return len(keys) == len(c.prints) && !slices.ContainsFunc(keys, func(k backedup.Key) bool { return !f(k) })
+		all := func(m *Member, f func(catalog.Key) bool) bool {
+			keys := catalog.OfSlot(m.State(), "pki")
+			return len(keys) == len(c.prints) && !slices.ContainsFunc(keys, func(k catalog.Key) bool { return !f(k) })
 		}
 		nodetest.Eventually(t, "the keys lack only a recovery code", func() bool {
-			return all(first, func(k backedup.Key) bool { return k.Status == backedup.Missing && k.Cause == backedup.NoCode })
+			return all(first, func(k catalog.Key) bool { return k.Status == catalog.Missing && k.Cause == catalog.NoCode })
 		})
 		c.code = recoveryCode(t, c.soft)
 		for _, m := range c.members {
-			nodetest.Eventually(t, "the keys count as backed up", func() bool { return all(m, backedup.Key.Restorable) })
+			nodetest.Eventually(t, "the keys count as backed up", func() bool { return all(m, catalog.Key.Restorable) })
 			var err error
-			files[m], err = os.ReadFile(filepath.Join(m.node.cfg.Dir, "backups", backedup.OfKey(m.State(), "pki", c.prints[keysOfNode(m)[0]]).Backup.File))
+			files[m], err = os.ReadFile(filepath.Join(m.node.cfg.Dir, "backups", catalog.OfKey(m.State(), "pki", c.prints[keysOfNode(m)[0]]).Backup.File))
 			must(t, err)
 			if f, err := backup.Read(bytes.NewReader(files[m]), int64(len(files[m]))); err != nil || len(f.Manifest.LeftOut) > 0 || len(f.Manifest.Parts) != 4 {
 				t.Fatalf("%s: %+v, %v", m.Name(), f, err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
@@ -87,7 +87,7 @@ func TestUselessCopies(t *testing.T) {
 			_, err := a.Cluster.Apply(ctx, &cluster.PutEscrowed{Key: c.fp, Escrowed: c.listed}, console)
 			return err
 		}))
-		if f := backedup.FallbackOf(a.State(), "pki", c.fp); f.Escrow || !f.Unverified || copyOf(c.fp).Needs != "node2 must be online, with slot vault open" {
+		if f := catalog.FallbackOf(a.State(), "pki", c.fp); f.Escrow || !f.Unverified || copyOf(c.fp).Needs != "node2 must be online, with slot vault open" {
 			t.Errorf("%s, before it is checked: %+v, %+v", c.label, f, copyOf(c.fp))
 		}
 	}
@@ -96,7 +96,7 @@ func TestUselessCopies(t *testing.T) {
 		nodetest.Eventually(t, "node2 has checked "+c.label, func() bool { return copyOf(c.fp).State != cluster.EscrowUnverified })
 		d, err := a.Keys.Details(ctx, "pki", c.fp)
 		must(err)
-		if !d.EscrowCopy.Failed() || !strings.Contains(d.EscrowCopy.Problem, c.problem) || !d.Escrowed.IsZero() || backedup.FallbackOf(a.State(), "pki", c.fp).Escrow {
+		if !d.EscrowCopy.Failed() || !strings.Contains(d.EscrowCopy.Problem, c.problem) || !d.Escrowed.IsZero() || catalog.FallbackOf(a.State(), "pki", c.fp).Escrow {
 			t.Errorf("%s: %+v, in escrow since %v", c.label, d.EscrowCopy, d.Escrowed)
 		}
 	}
@@ -123,7 +123,7 @@ func TestUselessCopies(t *testing.T) {
 	fp := cases[0].fp
 	must(a.Escrow.Take(ctx, carl, "pki", fp))
 	verified(fp)
-	if !backedup.FallbackOf(a.State(), "pki", fp).Escrow {
+	if !catalog.FallbackOf(a.State(), "pki", fp).Escrow {
 		t.Error("the new copy does not count")
 	}
 	if err := a.Escrow.Take(ctx, carl, "pki", fp); err == nil || !strings.Contains(err.Error(), "a policy protects that copy") {

@@ -17,8 +17,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
-	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -70,7 +70,7 @@ func loseCluster(t *testing.T) ruin {
 	}
 	r.code = shownCode.FindString(b.post("/backups/code").body)
 	b.follow(b.post("/backups/code/confirm", "code", r.code)).wants(t, http.StatusOK, "The recovery code is correct")
-	eventually(t, "the root key is in a backup", func() bool { return backedup.OfSlot(a.State(), "Root")[0].Restorable() })
+	eventually(t, "the root key is in a backup", func() bool { return catalog.OfSlot(a.State(), "Root")[0].Restorable() })
 	if err := a.Slots.Deactivate(t.Context(), root, "Root"); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/situation"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/slots"
@@ -37,7 +37,7 @@ type conflictSide struct {
 	Name  string           // on this node, to be typed
 	Path  string           // of the forms
 
-	BackedUp backedup.Fallback
+	BackedUp catalog.Fallback
 	Obstacle string // why no node can send it; empty: it can travel
 }
 
@@ -86,7 +86,7 @@ func conflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *form) pag
 func newConflictSide(s *situation.Situation, k coverage.KeyConflict, i int) conflictSide {
 	d := k.Keys[i]
 	v := conflictSide{KeyDetails: d, Path: paths.Conflict(d.Slot, d.Key.Fingerprint, k.Keys[1-i].Key.Fingerprint)}
-	v.BackedUp = backedup.FallbackOf(s.State, d.Slot, d.Key.Fingerprint)
+	v.BackedUp = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint)
 	for i, copy := range d.Copies {
 		if i == 0 || copy.Obstacle == "" {
 			v.Obstacle = copy.Obstacle

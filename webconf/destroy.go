@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/signing"
@@ -21,7 +21,7 @@ type destroyView struct {
 	Path     string // of the form
 	Apps     []string
 	Clients  []string // signing clients that may use the key
-	BackedUp backedup.Fallback
+	BackedUp catalog.Fallback
 	Ordered  *cluster.Destruction // it was ordered already
 }
 
@@ -38,7 +38,7 @@ func showDestroy(c *call, f *form) error {
 
 func destroyPageOf(s *situation.Situation, k coverage.KeyCoverage, f *form) page {
 	v := destroyView{Key: k, Name: cmp.Or(k.Key.Label, k.Key.ID), Path: paths.Destroy(k.Slot, k.Key.Fingerprint)}
-	v.BackedUp, v.Clients = backedup.FallbackOf(s.State, k.Slot, k.Key.Fingerprint), signing.WithRights(s.State, signing.ClientsOf(s.State, k.Slot, k.Key.Fingerprint, s.Now))
+	v.BackedUp, v.Clients = catalog.FallbackOf(s.State, k.Slot, k.Key.Fingerprint), signing.WithRights(s.State, signing.ClientsOf(s.State, k.Slot, k.Key.Fingerprint, s.Now))
 	for _, name := range slices.Sorted(maps.Keys(s.State.Apps)) {
 		if slices.Contains(s.State.Apps[name].Slots, k.Slot) {
 			v.Apps = append(v.Apps, name)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -101,7 +101,7 @@ func (d *departure) pageOf(s *situation.Situation, t coverage.Theft, f *form) pa
 	if n, ok := s.State.Nodes[t.Node]; ok {
 		v.Mark = words.MemberMark(n, s.Seen[t.Node])
 	}
-	v.Fallbacks = backedup.Sentences(backedup.OnlyOn(s.State, t.Node))
+	v.Fallbacks = catalog.Sentences(catalog.OnlyOn(s.State, t.Node))
 	d.guide(s, v)
 	return page{Name: "gone", Title: v.Title, Nav: "/cluster", Guide: d.help, Form: f, Data: v}
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/keylist"
 	"github.com/keyferry/keyferry/internal/p11uri"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -34,7 +34,7 @@ type keyView struct {
 
 	NotOnToken bool // applications do not find its certificate on this node's token
 
-	BackedUp backedup.Fallback
+	BackedUp catalog.Fallback
 	Sealing  string // what it waits for before it is sealed
 
 	Access  explain.Answer
@@ -45,7 +45,7 @@ type keyView struct {
 
 // Acceptable reports whether a person can accept that the key stays in its HSM.
 func (v keyView) Acceptable() bool {
-	return v.Key.Stuck() || len(v.Details.Copies) > 0 && v.BackedUp.Cause == backedup.Stays && !v.Key.Leaves()
+	return v.Key.Stuck() || len(v.Details.Copies) > 0 && v.BackedUp.Cause == catalog.Stays && !v.Key.Leaves()
 }
 
 // theKey is the slot and the fingerprint that the address names.
@@ -89,7 +89,7 @@ func showKey(c *call, f *form) error {
 func newKeyView(s *situation.Situation, d coverage.KeyDetails) keyView {
 	v := keyView{Key: newCoverageRow(s, keyStart{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage)}, false), Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), activeOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
-	v.BackedUp, v.Sealing = backedup.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
+	v.BackedUp, v.Sealing = catalog.FallbackOf(s.State, d.Slot, d.Key.Fingerprint), keysync.SealWaits(s.State, d.Slot, d.Key.Fingerprint)
 	v.Closed = slices.Contains(d.Holders, s.Node) && !slices.Contains(openSlots(s), d.Slot)
 	v.Access = s.WhoCan().Key(d.Slot, d.Key.Fingerprint)
 	for _, copy := range d.Copies {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/keylist"
 	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -109,7 +109,7 @@ type keyRow struct {
 	Cert     keylist.Certified
 	Reader   string // another node that knows the certificate, if this one does not
 	Expiry   words.Mark
-	BackedUp backedup.Key
+	BackedUp catalog.Key
 }
 
 func allKeysPage(c *call) error { return c.showKeyList(newKeysPage, "/keys", nil) }
@@ -117,7 +117,7 @@ func allKeysPage(c *call) error { return c.showKeyList(newKeysPage, "/keys", nil
 func newKeysPage(s *situation.Situation, r keyRequest) page {
 	list := keylist.Select(s, r.filter)
 	t := newKeyTable(s, r, list, list.Columns(), func(k keyStart) keyRow {
-		row := keyRow{keyStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: backedup.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
+		row := keyRow{keyStart: k, Cert: list.Certified(k.KeyCoverage), BackedUp: catalog.OfKey(s.State, k.Slot, k.Key.Fingerprint)}
 		if b := row.Cert.Current(); b != nil {
 			row.Expiry = keylist.ExpiryMark(b, s.Now)
 		} else if row.Cert.Unknown {

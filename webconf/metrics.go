@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodekey"
@@ -286,7 +286,7 @@ func measureBackups(v *situation.Situation, put measured) {
 	put(gaugeComplete, truth(b.Coverage.Elsewhere), "elsewhere")
 	type group struct {
 		slot   string
-		status backedup.Status
+		status catalog.Status
 	}
 	counts := map[group]int{}
 	for _, k := range b.Coverage.Keys {

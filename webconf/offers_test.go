@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/paths"
@@ -33,10 +33,10 @@ func (a *appliance) firstBackup(t *testing.T) {
 }
 
 // verdictOn waits until a key of the slot ca has a status.
-func (a *appliance) verdictOn(t *testing.T, label string, want backedup.Status) (k backedup.Key) {
+func (a *appliance) verdictOn(t *testing.T, label string, want catalog.Status) (k catalog.Key) {
 	t.Helper()
 	eventually(t, label+" is "+string(want), func() bool {
-		for _, k = range backedup.OfSlot(a.State(), "ca") {
+		for _, k = range catalog.OfSlot(a.State(), "ca") {
 			if k.Label == label {
 				return k.Status == want
 			}
@@ -62,7 +62,7 @@ func TestBackupOffers(t *testing.T) {
 	app, fixed := a.application(t, "ca"), ecKey("fixed")
 	fixed.Extractable = false
 	generate(t, app, ecKey("root"), fixed)
-	first, stays := a.verdictOn(t, "root", backedup.Missing), a.verdictOn(t, "fixed", backedup.Missing)
+	first, stays := a.verdictOn(t, "root", catalog.Missing), a.verdictOn(t, "fixed", catalog.Missing)
 	activate := func() {
 		t.Helper()
 		if err := a.Slots.Activate(t.Context(), root, "ca", []byte(testCode)); err != nil {
@@ -77,7 +77,7 @@ func TestBackupOffers(t *testing.T) {
 	uma.follow(uma.post("/slots/ca/deactivate")).wants(t, http.StatusOK, "has been deactivated", "There is no current backup of the key root.")
 
 	a.firstBackup(t)
-	eventually(t, "the slot is reported closed", func() bool { return backedup.OfKey(a.State(), "ca", first.Fingerprint).Cause == backedup.Closed })
+	eventually(t, "the slot is reported closed", func() bool { return catalog.OfKey(a.State(), "ca", first.Fingerprint).Cause == catalog.Closed })
 	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, "Its slot is closed", "Activate the slot")
 	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "already closed")
 	activate()
@@ -95,8 +95,8 @@ func TestBackupOffers(t *testing.T) {
 	generate(t, app, ecKey("fresh")) // which the node may not have listed yet
 	uma.post("/backups").wants(t, http.StatusForbidden)
 	uma.follow(uma.post("/slots/ca/deactivate", "backup", "yes")).wants(t, http.StatusOK, "The backup is stored", "has been deactivated")
-	a.verdictOn(t, "fresh", backedup.Local)
-	file := a.verdictOn(t, "root", backedup.Local).Backup.File
+	a.verdictOn(t, "fresh", catalog.Local)
+	file := a.verdictOn(t, "root", catalog.Local).Backup.File
 
 	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, file, "stored in nas", "is lost with it")
 	destroy := alice.get(paths.Destroy("ca", first.Fingerprint))
@@ -129,7 +129,7 @@ func TestSealAfterBackup(t *testing.T) {
 	alice.post("/slots/ca/sync", form...).wants(t, http.StatusOK, "is the last one of a key", "No key is sealed until")
 	alice.post("/slots/ca/sync", append(form, "step", "set", "confirm", "ca")...).wants(t, http.StatusSeeOther)
 	generate(t, a.application(t, "ca"), ecKey("root"))
-	fp := a.verdictOn(t, "root", backedup.Missing).Fingerprint
+	fp := a.verdictOn(t, "root", catalog.Missing).Fingerprint
 	eventually(t, "both nodes have the key, and it waits", func() bool {
 		p, _ := a.Sync.Policy("ca")
 		return p.AwaitBackup == 1
@@ -151,7 +151,7 @@ func TestSealAfterBackup(t *testing.T) {
 	if err := a.Slots.Activate(t.Context(), root, "ca", []byte(testCode)); err != nil {
 		t.Fatal(err)
 	}
-	a.verdictOn(t, "root", backedup.Local)
+	a.verdictOn(t, "root", catalog.Local)
 	if waited := time.Since(opened); waited >= time.Minute {
 		t.Errorf("the backup followed the activation after %v", waited)
 	}
@@ -162,7 +162,7 @@ func TestSealAfterBackup(t *testing.T) {
 		held := a.State().Keys["ca"]
 		return held["node1"].Keys[fp].Obstacle != "" && held["node2"].Keys[fp].Obstacle != ""
 	})
-	if k := backedup.OfKey(a.State(), "ca", fp); !k.Restorable() {
+	if k := catalog.OfKey(a.State(), "ca", fp); !k.Restorable() {
 		t.Errorf("the sealed key is %s", k.Status)
 	}
 }

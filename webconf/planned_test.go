@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -78,7 +78,7 @@ func BenchmarkPlannedPages(b *testing.B) {
 		report("coverage and backup of one key, for its page", 3, nothing, func() {
 			fp := model.Key(slot, 1, time.Now()).Fingerprint
 			coverage.OneKey(s, s.Slots[slot], fp, func(name string) acts.Seen { return seen[name] }, time.Now())
-			backedup.OfKey(s, slot, fp)
+			catalog.OfKey(s, slot, fp)
 		})
 		report("/ after a new key has reached all nodes", 1, func() {
 			for name := range s.Nodes {

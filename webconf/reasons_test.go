@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -36,7 +36,7 @@ func backUpKey(v *situation.Situation, k coverage.KeyCoverage) {
 	fp := k.Key.Fingerprint
 	held := map[string]cluster.Held{fp: {Fingerprint: fp, Label: k.Key.Label, Extractable: true}}
 	v.State.Keys[k.Slot] = map[string]cluster.Inventory{"node1": {Keys: held}}
-	file := cluster.StoredBackup{Target: "nas", File: "backup.tar", Opens: backedup.Opens(v.State), Keys: backedup.KeysOf([]string{fp}, held)}
+	file := cluster.StoredBackup{Target: "nas", File: "backup.tar", Opens: catalog.Opens(v.State), Keys: catalog.KeysOf([]string{fp}, held)}
 	v.State.Backup.Keys = map[string]cluster.BackedUp{"node1 " + k.Slot: {Files: []cluster.StoredBackup{file}}}
 }
 

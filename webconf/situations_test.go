@@ -10,7 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -66,7 +66,7 @@ func plainSituation(nodes, slots, keys int) *situation.Situation {
 // backUp has the last backup of each node contain the guards and codes of s.
 func backUp(s *cluster.State) {
 	for name, runs := range s.Backup.Runs {
-		runs[0].Opens, runs[0].Guards, runs[0].Codes = backedup.Opens(s), backedup.Guards(s), backedup.Codes(s, name)
+		runs[0].Opens, runs[0].Guards, runs[0].Codes = catalog.Opens(s), catalog.Guards(s), catalog.Codes(s, name)
 	}
 }
 

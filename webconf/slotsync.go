@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/slots"
@@ -130,11 +130,11 @@ func newSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *form, seen *
 	v := slotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways, nil), Fields: f, Types: cluster.KeyFamilies(), Foreseen: seen}
 	if f == nil || !f.Values.Has("sync") {
 		v.Fields = policyForm(p)
-		if p.BackupFirst || !p.Seal && s.State.Protocol() >= backedup.Protocol {
+		if p.BackupFirst || !p.Seal && s.State.Protocol() >= catalog.Protocol {
 			v.Fields.Values.Set("backup_first", "yes")
 		}
 	}
-	v.NoCode = !backedup.Possible(s.State)
+	v.NoCode = !catalog.Possible(s.State)
 	for _, name := range s.Names() {
 		_, seated := s.State.Slots[p.Slot].Seats[name]
 		v.Nodes = append(v.Nodes, syncNode{name, seated})

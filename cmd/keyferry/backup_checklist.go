@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/spf13/cobra"
 )
 

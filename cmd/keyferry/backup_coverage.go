@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/spf13/cobra"
@@ -21,7 +21,7 @@ func (a *app) backupCoverage() *cobra.Command {
 if its node has read it from the destination, still finds it there, and the current recovery code and
 smart cards open it. Downloads do not count.`,
 		Args: cobra.NoArgs,
-		RunE: call(a, api.ListBackupCoverage, fromArgs(func([]string) api.ListBackupCoverageRequest { return q }), func(keys []backedup.Key, row func(...any)) {
+		RunE: call(a, api.ListBackupCoverage, fromArgs(func([]string) api.ListBackupCoverageRequest { return q }), func(keys []catalog.Key, row func(...any)) {
 			row("SLOT", "KEY", "FINGERPRINT", "STATE", "NEWEST BACKUP")
 			for _, k := range keys {
 				row(k.Slot, orDash(k.Label), fmt.Sprintf("%.16s", k.Fingerprint), strings.ToLower(words.BackedUpMark(k.Status).Word), orDash(strings.TrimSpace(storedWords(k.Backup)+" "+words.BackupAdvice(k.Cause))))
@@ -32,7 +32,7 @@ smart cards open it. Downloads do not count.`,
 	return a.dataFlag(c)
 }
 
-func storedWords(f backedup.File) string {
+func storedWords(f catalog.File) string {
 	if f.File == "" {
 		return ""
 	}
@@ -42,7 +42,7 @@ func storedWords(f backedup.File) string {
 // coverageRows sums up what the stored backups restore.
 func coverageRows(c backups.Coverage, row func(...any)) {
 	var counts []string
-	for _, status := range backedup.Statuses {
+	for _, status := range catalog.Statuses {
 		if n := c.Count[status]; n > 0 {
 			counts = append(counts, fmt.Sprintf("%d %s", n, strings.ToLower(words.BackedUpMark(status).Word)))
 		}

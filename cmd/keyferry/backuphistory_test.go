@@ -20,7 +20,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/node/backups"
@@ -208,7 +208,7 @@ func (h *backupHistory) followAdvice() {
 			return true
 		case !v.Code.Confirmed:
 			h.must(h.code, "backup", "code", "--again")
-		case h.closed && slices.ContainsFunc(h.coverage(), func(k backedup.Key) bool { return k.Cause == backedup.Closed }):
+		case h.closed && slices.ContainsFunc(h.coverage(), func(k catalog.Key) bool { return k.Cause == catalog.Closed }):
 			h.toggleSlot()
 		case run.Error != "" || run.Unlisted != "":
 			h.must("", "backup", "now")
@@ -217,8 +217,8 @@ func (h *backupHistory) followAdvice() {
 	})
 }
 
-func (h *backupHistory) coverage() []backedup.Key {
-	return answerOf[[]backedup.Key](h.loneNode, "backup", "coverage")
+func (h *backupHistory) coverage() []catalog.Key {
+	return answerOf[[]catalog.Key](h.loneNode, "backup", "coverage")
 }
 
 func (h *backupHistory) loseAndRestore() {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 
@@ -39,14 +39,14 @@ func destructionWarning(d api.GetKeyResponse) (text string) {
 	return printable(text)
 }
 
-func printFallbacks(to io.Writer, list []backedup.Fallback) {
-	for _, s := range backedup.Sentences(list) {
+func printFallbacks(to io.Writer, list []catalog.Fallback) {
+	for _, s := range catalog.Sentences(list) {
 		fmt.Fprintln(to, printable(s)+".")
 	}
 }
 
 // backupRows shows the newest backup of a key.
-func backupRows(k backedup.Key, row func(...any)) {
+func backupRows(k catalog.Key, row func(...any)) {
 	if k.Status == "" { // the daemon is older
 		return
 	}

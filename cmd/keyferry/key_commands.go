@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/spf13/cobra"
@@ -213,7 +213,7 @@ only with --last-copy; without it, the command says whether a backup or escrow h
 			}
 			fmt.Fprintf(a.out, "The key with the fingerprint %s was removed from %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was removed there, too"))
 			if before.BackedUp.Status != "" {
-				printFallbacks(a.out, []backedup.Fallback{before.BackedUp})
+				printFallbacks(a.out, []catalog.Fallback{before.BackedUp})
 			}
 			return nil
 		},
@@ -269,7 +269,7 @@ func keyTable(d api.GetKeyResponse, row func(...any)) {
 	}
 	if acc := d.Accepted; acc != nil {
 		row("Stays", fmt.Sprintf("here only, accepted by %s %s: %s", acc.By, ago(acc.Time), acc.Reason))
-	} else if d.Stuck() || d.BackedUp.Cause == backedup.Stays {
+	} else if d.Stuck() || d.BackedUp.Cause == catalog.Stays {
 		row("Cannot be copied", "accept that with \"keyferry keys accept\", or create a new key that can be copied")
 	}
 	if d.Deletion != nil {

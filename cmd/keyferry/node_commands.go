@@ -9,7 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/spf13/cobra"
@@ -274,7 +274,7 @@ node's last report.`,
 					}
 					row(s.Slot, s.Keys, s.Alone, cmp.Or(strings.Join(s.Others, ", "), "none"), code)
 				}
-				for _, s := range backedup.Sentences(l.BackedUp) {
+				for _, s := range catalog.Sentences(l.BackedUp) {
 					row(s + ".")
 				}
 				if l.Owner {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/daemon"
 	"github.com/keyferry/keyferry/node"
@@ -107,7 +107,7 @@ func TestReload(t *testing.T) {
 	n.must("", "keys", "create", "ca", "--label", "root", "--no-certificate")
 	n.recoveryCode()
 	backedUpIn := func(directory string) bool {
-		keys := answerOf[[]backedup.Key](n, "backup", "coverage")
+		keys := answerOf[[]catalog.Key](n, "backup", "coverage")
 		if len(keys) != 1 || keys[0].Backup.File == "" {
 			return false
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/spf13/cobra"
@@ -353,7 +353,7 @@ func (a *app) deciding(op api.Op[keysync.Choice, keysync.Decided], done string, 
 		return choice, nil
 	}, func(d keysync.Decided, row func(...any)) {
 		row(fmt.Sprintf("%s of slot %s %s %s", count(d.Keys, "key"), d.Slot, done, strings.Join(d.Nodes, ", ")))
-		for _, s := range backedup.Sentences(d.BackedUp) {
+		for _, s := range catalog.Sentences(d.BackedUp) {
 			row(s + ".")
 		}
 	})

@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -38,7 +38,7 @@ var ListBackupFiles = declare[[]backups.Stored](Spec{
 
 // ListBackupCoverage returns for each key the newest stored backup that restores it, or the
 // reason why there is none.
-var ListBackupCoverage = declare[[]backedup.Key](Spec{
+var ListBackupCoverage = declare[[]catalog.Key](Spec{
 	Name: "ListBackupCoverage", Summary: "List keys with their backups",
 	Method: get, Path: "/backups/coverage", May: cluster.MayView, Reach: Network,
 }, ListBackupCoverageRequest{Slot: "payments"})

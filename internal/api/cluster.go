@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/recovery"
@@ -56,7 +56,7 @@ var GetNodeLosses = declare[NodeLosses](Spec{
 // NodeLosses is the response of GetNodeLosses.
 type NodeLosses struct {
 	coverage.Losses
-	BackedUp []backedup.Fallback `json:"backed_up,omitempty"` // The keys that only this node has, and what can restore each.
+	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // The keys that only this node has, and what can restore each.
 }
 
 // RemoveNode removes another node from the cluster. Its HSM is not changed. Keys that only it has are

@@ -4,7 +4,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -19,9 +19,9 @@ var GetKey = declare[GetKeyResponse](Spec{
 // GetKeyResponse is the response of GetKey.
 type GetKeyResponse struct {
 	coverage.KeyDetails
-	BackedUp backedup.Fallback `json:"backed_up"`                 // What would restore the key if it were lost.
-	Sealing  string            `json:"sealing,omitempty"`         // What the key waits for before it is sealed.
-	Clients  []string          `json:"signing_clients,omitempty"` // The signing clients that may use the key.
+	BackedUp catalog.Fallback `json:"backed_up"`                 // What would restore the key if it were lost.
+	Sealing  string           `json:"sealing,omitempty"`         // What the key waits for before it is sealed.
+	Clients  []string         `json:"signing_clients,omitempty"` // The signing clients that may use the key.
 }
 
 // GetKeyAccess returns who can use or obtain a key, and how. The key may be one that is only in

@@ -4,7 +4,7 @@ import (
 	"io"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/restore"
 )

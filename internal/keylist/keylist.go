@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
@@ -72,8 +72,8 @@ func (l List) Coverage() []coverage.KeyCoverage {
 
 // Columns are those by which the list can be sorted. The first order of each has the worst on top.
 func (l List) Columns() []listing.Column[Key] {
-	backups := sync.OnceValue(func() map[name]backedup.Status {
-		statuses := map[name]backedup.Status{}
+	backups := sync.OnceValue(func() map[name]catalog.Status {
+		statuses := map[name]catalog.Status{}
 		for _, k := range l.s.BackedUp().Keys {
 			statuses[name{k.Slot, k.Fingerprint}] = k.Status
 		}
@@ -88,7 +88,7 @@ func (l List) Columns() []listing.Column[Key] {
 	}
 }
 
-var backupOrder = []backedup.Status{backedup.Missing, backedup.Outdated, backedup.Unknown, backedup.Local, backedup.Accepted, backedup.Good}
+var backupOrder = []catalog.Status{catalog.Missing, catalog.Outdated, catalog.Unknown, catalog.Local, catalog.Accepted, catalog.Good}
 
 // by compares keys by a value, which is computed once for each key, and only if the list is sorted by it.
 func by[T cmp.Ordered](l List, value func(Key) T) func(a, b Key) int {

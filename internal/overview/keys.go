@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
@@ -62,7 +62,7 @@ type tally struct {
 	atRisk int // with one copy, where there could be more
 	hidden int // of which only the HSM knows the copies
 
-	backups map[backedup.Status]int
+	backups map[catalog.Status]int
 }
 
 // A share is how many keys or slots are in one state.
@@ -88,10 +88,10 @@ func (t *tally) judged() (n int) {
 }
 
 func (s *survey) countKeys() {
-	s.keys, s.bySlot = tally{backups: map[backedup.Status]int{}}, map[string]*tally{}
+	s.keys, s.bySlot = tally{backups: map[catalog.Status]int{}}, map[string]*tally{}
 	allActive := map[string]bool{}
 	for label, seats := range s.seats {
-		s.bySlot[label], allActive[label] = &tally{backups: map[backedup.Status]int{}}, len(seats) > 0
+		s.bySlot[label], allActive[label] = &tally{backups: map[catalog.Status]int{}}, len(seats) > 0
 		for _, state := range seats {
 			allActive[label] = allActive[label] && state == active
 		}

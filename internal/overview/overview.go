@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -200,17 +200,17 @@ func (s *survey) copiesCell(t *tally) Cell {
 
 func (s *survey) backupCell(t *tally) Cell {
 	n, all := t.backups, t.judged()
-	figure := fmt.Sprintf("%d of %d", n[backedup.Good]+n[backedup.Local], all)
+	figure := fmt.Sprintf("%d of %d", n[catalog.Good]+n[catalog.Local], all)
 	switch {
 	case all == 0:
 		return Cell{}
-	case n[backedup.Unknown] > 0:
+	case n[catalog.Unknown] > 0:
 		return Cell{mark(mute, "Not known"), "older nodes do not report their backups"}
-	case n[backedup.Missing]+n[backedup.Outdated] > 0:
+	case n[catalog.Missing]+n[catalog.Outdated] > 0:
 		return Cell{mark(warn, figure), "keys lack a current backup"}
-	case n[backedup.Local] > 0:
+	case n[catalog.Local] > 0:
 		return Cell{mark(warn, figure), "backed up on the nodes only"}
-	case n[backedup.Accepted] > 0:
+	case n[catalog.Accepted] > 0:
 		return Cell{neutral(figure), "the others are accepted without a backup"}
 	}
 	return s.cell(mark(ok, figure), "backed up on another machine")

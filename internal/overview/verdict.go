@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -84,16 +84,16 @@ func (s *survey) backupVerdict() words.Mark {
 		return mark(warn, "There are no backups.")
 	case !c.Known:
 		return mark(mute, "It is not known what the backups contain.")
-	case n[backedup.Missing] > 0:
-		return mark(warn, keysAre(n[backedup.Missing])+" in no backup.")
-	case n[backedup.Outdated] > 0:
-		return mark(warn, keysAre(n[backedup.Outdated])+" in outdated backups only.")
+	case n[catalog.Missing] > 0:
+		return mark(warn, keysAre(n[catalog.Missing])+" in no backup.")
+	case n[catalog.Outdated] > 0:
+		return mark(warn, keysAre(n[catalog.Outdated])+" in outdated backups only.")
 	case !c.Complete:
 		return mark(warn, "The "+words.And(s.stateWithoutBackup())+" are in no backup.")
 	case !c.Elsewhere:
 		return mark(warn, "Some backups are on the nodes only.")
-	case n[backedup.Accepted] > 0:
-		return mark(mute, keysAre(n[backedup.Accepted])+" accepted without a backup.")
+	case n[catalog.Accepted] > 0:
+		return mark(mute, keysAre(n[catalog.Accepted])+" accepted without a backup.")
 	}
 	return mark(ok, "")
 }
@@ -104,7 +104,7 @@ func (s *survey) stateWithoutBackup() (list []string) {
 	if len(c.Codes) > 0 {
 		list = append(list, "current codes")
 	}
-	if c.Guards != backedup.Good && c.Guards != backedup.Local {
+	if c.Guards != catalog.Good && c.Guards != catalog.Local {
 		list = append(list, "latest changes to accounts, policies or slots")
 	}
 	return list
@@ -205,7 +205,7 @@ func (s *survey) keyTile() Tile {
 
 func (s *survey) backupTile() Tile {
 	n := s.keys.backups
-	t := Tile{Title: "Backup coverage", Path: paths.Backups, Count: n[backedup.Good] + n[backedup.Local], Of: s.keys.judged(), Unit: "backed up", Mark: s.backups.Verdict()}
+	t := Tile{Title: "Backup coverage", Path: paths.Backups, Count: n[catalog.Good] + n[catalog.Local], Of: s.keys.judged(), Unit: "backed up", Mark: s.backups.Verdict()}
 	if t.Of == 0 || !s.backups.Coverage.Known {
 		t.Unit = ""
 	}
@@ -214,13 +214,13 @@ func (s *survey) backupTile() Tile {
 		t.Mark = mark(warn, "Restore not finished")
 	case s.backups.Code != nil && s.backups.Coverage.Known && !s.backups.Coverage.Complete:
 		lacks := s.stateWithoutBackup()
-		if keys := n[backedup.Missing] + n[backedup.Outdated]; keys > 0 {
+		if keys := n[catalog.Missing] + n[catalog.Outdated]; keys > 0 {
 			lacks = slices.Insert(lacks, 0, words.Plural(keys, "key"))
 		}
 		t.Mark.Word = "Not backed up: " + words.And(lacks)
 	case t.Mark.Tone != ok:
-	case n[backedup.Accepted] > 0:
-		t.Mark = neutral(fmt.Sprintf("%d accepted without", n[backedup.Accepted]))
+	case n[catalog.Accepted] > 0:
+		t.Mark = neutral(fmt.Sprintf("%d accepted without", n[catalog.Accepted]))
 	default:
 		t.Mark.Word = "Newest: " + words.Relative(s.backups.Newest, s.Now)
 	}

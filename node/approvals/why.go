@@ -6,7 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
 // A Progress counts the approvals of a request.
@@ -56,7 +56,7 @@ func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 	case *cluster.ForgetSlot:
 		for _, slot := range append(slices.Collect(maps.Values(s.Removed)), s.Slots[c.Slot]) {
 			if slot.Label == c.Slot && !slot.Former.IsZero() {
-				notes = append(notes, backedup.Remaining(s, slot)...)
+				notes = append(notes, catalog.Remaining(s, slot)...)
 			}
 		}
 		slices.Sort(notes)

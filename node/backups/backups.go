@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -38,7 +38,7 @@ type Backups struct {
 	desk    card.Desk
 	tried   triedKeys
 
-	catalog catalog
+	catalog localCatalog
 	opened  map[string]time.Time // see hurryIfOpened
 
 	mu        sync.Mutex    // see target
@@ -129,7 +129,7 @@ func (b *Backups) run(ctx context.Context, actor cluster.Actor, targets []*targe
 	if !created {
 		for _, t := range targets {
 			if !acts.IsRefusal(err) {
-				b.ended(t, backedup.Record{}, err)
+				b.ended(t, catalog.Record{}, err)
 			}
 			done(t)
 		}
@@ -208,7 +208,7 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 }
 
 // ended remembers how a backup went at a target.
-func (b *Backups) ended(t *target, stored backedup.Record, err error) {
+func (b *Backups) ended(t *target, stored catalog.Record, err error) {
 	b.change(t, func(r *cluster.BackupRun) {
 		r.Time, r.Error = b.h.Now().UTC().Truncate(time.Second), ""
 		switch {

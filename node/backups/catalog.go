@@ -6,41 +6,41 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A catalog is what this node knows of its stored backups. A record that is lost costs no backup: a survey reads the file again.
-type catalog struct {
+// A localCatalog is what this node knows of its stored backups. A record that is lost costs no backup: a survey reads the file again.
+type localCatalog struct {
 	h       *acts.Host
 	mu      sync.Mutex
-	records backedup.Catalog // replaced, never changed
+	records catalog.Catalog // replaced, never changed
 }
 
-func (c *catalog) load(h *acts.Host) error {
+func (c *localCatalog) load(h *acts.Host) error {
 	c.h = h
-	records, err := store.All[backedup.Record](h.Store, store.BackupFiles)
-	c.records = backedup.NewCatalog(records)
+	records, err := store.All[catalog.Record](h.Store, store.BackupFiles)
+	c.records = catalog.NewCatalog(records)
 	return err
 }
 
-func (c *catalog) get() backedup.Catalog {
+func (c *localCatalog) get() catalog.Catalog {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.records
 }
 
-func keyOf(r backedup.Record) string { return r.Target + "/" + r.File }
+func keyOf(r catalog.Record) string { return r.Target + "/" + r.File }
 
-func (c *catalog) put(r backedup.Record) {
+func (c *localCatalog) put(r catalog.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.write(r)
 }
 
 // add is put for a file that a survey has found. It keeps the better record of a backup that was stored at that moment.
-func (c *catalog) add(r backedup.Record) {
+func (c *localCatalog) add(r catalog.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.find(r) < 0 {
@@ -48,17 +48,17 @@ func (c *catalog) add(r backedup.Record) {
 	}
 }
 
-func (c *catalog) has(target, file string) bool {
+func (c *localCatalog) has(target, file string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.find(backedup.Record{Target: target, File: file}) >= 0
+	return c.find(catalog.Record{Target: target, File: file}) >= 0
 }
 
-func (c *catalog) find(r backedup.Record) int {
-	return slices.IndexFunc(c.records, func(o backedup.Record) bool { return o.Target == r.Target && o.File == r.File })
+func (c *localCatalog) find(r catalog.Record) int {
+	return slices.IndexFunc(c.records, func(o catalog.Record) bool { return o.Target == r.Target && o.File == r.File })
 }
 
-func (c *catalog) write(r backedup.Record) {
+func (c *localCatalog) write(r catalog.Record) {
 	c.records = c.records.Put(r)
 	if err := c.h.Store.Put(store.BackupFiles, keyOf(r), r); err != nil {
 		c.h.Log.Error("it is not stored what a backup contains", "file", keyOf(r), "error", err)
@@ -66,7 +66,7 @@ func (c *catalog) write(r backedup.Record) {
 }
 
 // update changes a record, unless it has been dropped.
-func (c *catalog) update(r backedup.Record, change func(*backedup.Record)) {
+func (c *localCatalog) update(r catalog.Record, change func(*catalog.Record)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if i := c.find(r); i >= 0 {
@@ -76,7 +76,7 @@ func (c *catalog) update(r backedup.Record, change func(*backedup.Record)) {
 	}
 }
 
-func (c *catalog) drop(r backedup.Record) {
+func (c *localCatalog) drop(r catalog.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.records = c.records.Without(r)
@@ -86,10 +86,10 @@ func (c *catalog) drop(r backedup.Record) {
 }
 
 // noteDrills remembers the backups that have failed a drill on whichever node, and reports whether there is a new one.
-func (c *catalog) noteDrills(s *cluster.State) (failure bool) {
+func (c *localCatalog) noteDrills(s *cluster.State) (failure bool) {
 	for _, r := range c.get() {
 		if failed := r.FailedAfter(s.Backup.Drills); failed != r.Failed {
-			c.update(r, func(r *backedup.Record) { r.Failed = failed })
+			c.update(r, func(r *catalog.Record) { r.Failed = failed })
 			failure = failure || failed
 		}
 	}
@@ -101,7 +101,7 @@ func (c *catalog) noteDrills(s *cluster.State) (failure bool) {
 func (b *Backups) Learn(m backup.Manifest, s *cluster.State, found map[string][]string) {
 	for _, r := range b.catalog.get() {
 		if r.ID == m.ID && (r.Partial || r.Guards == "") {
-			b.catalog.update(r, func(r *backedup.Record) { *r = r.Learn(m, s, found) })
+			b.catalog.update(r, func(r *catalog.Record) { *r = r.Learn(m, s, found) })
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -16,8 +16,8 @@ import (
 
 // Unsaved are the keys of a slot that need a backup of this node before the slot is closed.
 type Unsaved struct {
-	Keys   []backedup.Key `json:"keys"`
-	NoCode bool           `json:"no_recovery_code"` // no backup is possible until somebody has created or entered the recovery code
+	Keys   []catalog.Key `json:"keys"`
+	NoCode bool          `json:"no_recovery_code"` // no backup is possible until somebody has created or entered the recovery code
 }
 
 // String is a sentence without a full stop that names the keys; empty if there are none.
@@ -26,17 +26,17 @@ func (u Unsaved) String() string {
 		return ""
 	}
 	where := ""
-	if slices.ContainsFunc(u.Keys, backedup.Key.Restorable) {
+	if slices.ContainsFunc(u.Keys, catalog.Key.Restorable) {
 		where = " on another machine"
 	}
-	return "There is no current backup" + where + " of the " + backedup.Named(u.Keys)
+	return "There is no current backup" + where + " of the " + catalog.Named(u.Keys)
 }
 
 // Unsaved returns the keys of a slot that a backup of this node would protect better than they are now.
 func (b *Backups) Unsaved(slot string) Unsaved {
 	s := b.h.State()
 	remote := slices.ContainsFunc(b.Runs(), func(r cluster.BackupRun) bool { return !r.Local })
-	return Unsaved{append([]backedup.Key{}, b.verified().Unsaved(s, b.h.Name(), slot, remote)...), !backedup.Possible(s)}
+	return Unsaved{append([]catalog.Key{}, b.verified().Unsaved(s, b.h.Name(), slot, remote)...), !catalog.Possible(s)}
 }
 
 // UnsavedOn is Unsaved for any node. Of another node's backups, only what it has reported counts.
@@ -46,7 +46,7 @@ func (b *Backups) UnsavedOn(node, slot string) Unsaved {
 	}
 	s := b.h.State()
 	remote := slices.ContainsFunc(s.Backup.Runs[node], func(r cluster.BackupRun) bool { return !r.Local && r.Target != "" })
-	return Unsaved{backedup.Catalog{}.Unsaved(s, node, slot, remote), !backedup.Possible(s)}
+	return Unsaved{catalog.Catalog{}.Unsaved(s, node, slot, remote), !catalog.Possible(s)}
 }
 
 // Save returns once no key of a slot is Unsaved. It only brings forward the backup that the node would create automatically, and hands

@@ -14,7 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/slots"
@@ -55,7 +55,7 @@ func (n *Secrets) Clear() {
 // made is a backup in a file without a name.
 type made struct {
 	backup.Manifest
-	record backedup.Record
+	record catalog.Record
 	file   *os.File
 }
 
@@ -178,7 +178,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (made, error) 
 	if m, err = w.Finish(to, m, pik); err != nil {
 		return none, err
 	}
-	return made{m, backedup.NewRecord(m, s, keys.written), to}, nil
+	return made{m, catalog.NewRecord(m, s, keys.written), to}, nil
 }
 
 // writeSecrets writes what only this node knows. The codes are in memory for that long.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
 // protocolRuns is the first protocol in which nodes report their backups.
@@ -28,10 +28,10 @@ func (b *Backups) Runs() []cluster.BackupRun {
 }
 
 // verified returns the records of the destinations that answered when they were last listed.
-func (b *Backups) verified() backedup.Catalog {
+func (b *Backups) verified() catalog.Catalog {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.catalog.get().Where(func(r backedup.Record) bool {
+	return b.catalog.get().Where(func(r catalog.Record) bool {
 		return slices.ContainsFunc(b.all(), func(t *target) bool { return t.Name == r.Target && t.run.Unlisted == "" && !t.unseen })
 	})
 }
@@ -55,7 +55,7 @@ func (b *Backups) report(ctx context.Context) {
 // news returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
 func (b *Backups) news(s *cluster.State) (news []cluster.Command) {
 	me, runs := b.h.Name(), b.Runs()
-	if s.Protocol() >= backedup.Protocol {
+	if s.Protocol() >= catalog.Protocol {
 		verified, slots := b.verified(), slices.Collect(maps.Keys(s.Slots))
 		for _, told := range s.Backup.Keys {
 			if _, exists := s.Slots[told.Slot]; told.Node == me && !exists {

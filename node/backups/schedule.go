@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
 const (
@@ -108,7 +108,7 @@ func (b *Backups) Due(s *cluster.State, now time.Time) bool {
 func (b *Backups) scheduled(s *cluster.State, r cluster.BackupRun, now time.Time) bool {
 	last := Scheduled(s.Backup.Plan, b.h.Name(), now)
 	missing := func(t time.Time) bool { return t.Before(last) || t.After(now) } // the clock may have been ahead
-	return backedup.Possible(s) && missing(r.Good) && (missing(r.Time) || now.Sub(r.Time) >= retryAfter)
+	return catalog.Possible(s) && missing(r.Good) && (missing(r.Time) || now.Sub(r.Time) >= retryAfter)
 }
 
 // Scheduled is the last time before now at which a node was to create a backup. Each node has a minute of its own, so that not

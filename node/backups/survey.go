@@ -12,7 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -98,7 +98,7 @@ func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error
 			next.Absent, next.Read = f == nil || f.Manifest.ID != r.ID, b.h.Now()
 		}
 		if next.Absent != r.Absent || next.Local != r.Local || !next.Read.Equal(r.Read) {
-			b.catalog.update(r, func(r *backedup.Record) { r.Absent, r.Local, r.Read = next.Absent, next.Local, next.Read })
+			b.catalog.update(r, func(r *catalog.Record) { r.Absent, r.Local, r.Read = next.Absent, next.Local, next.Read })
 		}
 	}
 	return local, b.adopt(ctx, t, files, local)
@@ -143,7 +143,7 @@ func (t *target) look(ctx context.Context, dataDir string) (listing, error) {
 }
 
 // readDue reports whether it is time to verify a file again.
-func (b *Backups) readDue(r backedup.Record, counts bool) bool {
+func (b *Backups) readDue(r catalog.Record, counts bool) bool {
 	age := b.h.Now().Sub(r.Read).Abs()
 	return r.Absent && age > readBroken || counts && age > readAgain
 }
@@ -172,7 +172,7 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 	files = slices.DeleteFunc(files, func(f File) bool { return !strings.HasPrefix(f.Name, backup.FilePrefix(s.Cluster.Name, me)) })
 	slices.SortFunc(files, newestFirst)
 	if _, near := t.directory(); !near {
-		if len(backedup.Of(s).With(backedup.Missing, backedup.Local, backedup.Unknown)) == 0 {
+		if len(catalog.Of(s).With(catalog.Missing, catalog.Local, catalog.Unknown)) == 0 {
 			return nil
 		}
 		files = files[:min(len(files), mostFar)]
@@ -192,8 +192,8 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 		if f == nil || f.Manifest.FileName() != file.Name || f.Manifest.Cluster.ID != s.Cluster.ID || !s.Nodes[me].Had(cluster.KeyHash(f.Identity)) {
 			continue
 		}
-		r := backedup.Deduce(f.Manifest, s)
-		if same := b.catalog.get().Where(func(o backedup.Record) bool { return o.ID == r.ID }); len(same) > 0 {
+		r := catalog.Deduce(f.Manifest, s)
+		if same := b.catalog.get().Where(func(o catalog.Record) bool { return o.ID == r.ID }); len(same) > 0 {
 			r = same[0] // somebody has copied it from another destination
 			r.Absent = false
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
 // A target is a Target while the node runs.
@@ -24,7 +24,7 @@ type target struct {
 	skipped   map[string]bool // files that surveys do not read again
 
 	run      cluster.BackupRun // guarded by Backups.mu, as is the rest
-	pace     backedup.Pace
+	pace     catalog.Pace
 	storing  bool      // Watch waits for a backup there
 	looking  bool      // or for a survey
 	asked    bool      // see Save
@@ -98,7 +98,7 @@ func (b *Backups) SetTargets(settings []Target) {
 
 // record adds a stored backup to the catalog. It reports false for a target that was replaced meanwhile: its name may now be that of
 // another place.
-func (b *Backups) record(t *target, r backedup.Record) bool {
+func (b *Backups) record(t *target, r catalog.Record) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	current := slices.Contains(b.all(), t)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
 // tidy forgets the backups at a target that are no longer needed, and deletes them if it is a directory.
@@ -35,15 +35,15 @@ func (d Directory) Tidy(ctx context.Context, m backup.Manifest) error {
 	if err != nil {
 		return err
 	}
-	var records []backedup.Record
+	var records []catalog.Record
 	nothing := new(cluster.State)
 	for _, f := range files { // somebody keeps those that were renamed on purpose
 		if f.Err == nil && f.Manifest.Cluster.ID == m.Cluster.ID && f.Manifest.Node == m.Node && f.Name == f.Manifest.FileName() {
-			records = append(records, backedup.Deduce(f.Manifest, nothing))
+			records = append(records, catalog.Deduce(f.Manifest, nothing))
 		}
 	}
 	var errs []error
-	for _, r := range backedup.NewCatalog(records).Spare(nothing) {
+	for _, r := range catalog.NewCatalog(records).Spare(nothing) {
 		errs = append(errs, os.Remove(filepath.Join(d.Path, r.File)))
 	}
 	return errors.Join(errs...)

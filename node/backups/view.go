@@ -7,8 +7,8 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
-	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 )
 
 // A View is the state of the backups of all nodes.
@@ -29,12 +29,12 @@ type View struct {
 
 // Coverage sums up which keys the stored backups restore.
 type Coverage struct {
-	backedup.Coverage
-	Complete  bool                    `json:"complete"`            // stored backups restore all keys, settings and codes as they are now, but may be on the nodes themselves
-	Elsewhere bool                    `json:"survives"`            // it is complete with the backups on other machines alone
-	Restoring bool                    `json:"restoring,omitempty"` // keys of a lost cluster are not restored yet; the other fields do not count them
-	Count     map[backedup.Status]int `json:"keys"`                // the number of keys, by status
-	Files     []backedup.Needed       `json:"files"`               // the backups that are needed to restore the keys
+	catalog.Coverage
+	Complete  bool                   `json:"complete"`            // stored backups restore all keys, settings and codes as they are now, but may be on the nodes themselves
+	Elsewhere bool                   `json:"survives"`            // it is complete with the backups on other machines alone
+	Restoring bool                   `json:"restoring,omitempty"` // keys of a lost cluster are not restored yet; the other fields do not count them
+	Count     map[catalog.Status]int `json:"keys"`                // the number of keys, by status
+	Files     []catalog.Needed       `json:"files"`               // the backups that are needed to restore the keys
 }
 
 // Drilled is the last drill that has passed with the current recovery code and cards; nil if there is none.
@@ -81,14 +81,14 @@ type NodeView struct {
 }
 
 // Overview tells how the backups stand, by the replicated state.
-func Overview(s *cluster.State, now time.Time) View { return OverviewWith(s, backedup.Of(s), now) }
+func Overview(s *cluster.State, now time.Time) View { return OverviewWith(s, catalog.Of(s), now) }
 
 // OverviewWith is Overview for a caller that has the coverage of s.
-func OverviewWith(s *cluster.State, c backedup.Coverage, now time.Time) View {
+func OverviewWith(s *cluster.State, c catalog.Coverage, now time.Time) View {
 	v := View{Every: int(Every(s.Backup.Plan) / time.Hour), At: s.Backup.Plan.At, Nodes: []NodeView{}, After: s.Backup.After, Still: s.StillClosed()}
 	restoring := s.Unfinished() && checklist.Exists(s) && checklist.Of(s, nil).Item(cluster.ItemKeys).State == checklist.Open
-	v.Opens = backedup.Opens(s)
-	v.Coverage = Coverage{Coverage: c, Complete: c.Complete() && !restoring, Elsewhere: c.Survives() && !restoring, Restoring: restoring, Count: map[backedup.Status]int{}, Files: c.Needed()}
+	v.Opens = catalog.Opens(s)
+	v.Coverage = Coverage{Coverage: c, Complete: c.Complete() && !restoring, Elsewhere: c.Survives() && !restoring, Restoring: restoring, Count: map[catalog.Status]int{}, Files: c.Needed()}
 	for _, k := range c.Keys {
 		v.Coverage.Count[k.Status]++
 	}

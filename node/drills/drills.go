@@ -11,7 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -106,8 +106,8 @@ func (l *List) Result(clusterID, node string, now time.Time) syncpkg.Drill {
 // Explain adds to each missing key which backup has it instead, by the current state. It returns how many need none, because a
 // person has accepted that or has ordered them to be destroyed.
 func Explain(d syncpkg.Drill, s *cluster.State) (excused int) {
-	others := map[[2]string]backedup.File{}
-	for _, k := range backedup.OfKeys(s) {
+	others := map[[2]string]catalog.File{}
+	for _, k := range catalog.OfKeys(s) {
 		others[[2]string{k.Slot, k.Fingerprint}] = k.Backup
 	}
 	for i, k := range d.Keys {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -165,7 +165,7 @@ func (k *Keys) Accept(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		return err
 	}
 	s := k.h.State()
-	accept := &cluster.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason), NoBackup: backedup.OfKey(s, slot, fingerprint).Backup.File == ""}
+	accept := &cluster.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason), NoBackup: catalog.OfKey(s, slot, fingerprint).Backup.File == ""}
 	s.Spare(accept)
 	_, err = k.h.Cluster.Apply(ctx, accept, actor)
 	return err

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -95,7 +95,7 @@ func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, finger
 	same := coverage.SameTokens(s.Slots[slot])
 	others := same.Without(k.h.Name(), same.Sharers(s.Keys[slot], k.h.Name(), h))
 	if len(others) == 0 && !last {
-		return acts.Refuse("%s. Once removed, it %s: confirm that you want this", onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint), backedup.FallbackOf(s, slot, fingerprint).Words())
+		return acts.Refuse("%s. Once removed, it %s: confirm that you want this", onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint), catalog.FallbackOf(s, slot, fingerprint).Words())
 	}
 	remove := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/retry"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/inventory"
@@ -182,7 +182,7 @@ func deletions(s *cluster.State, label string) []WaitingKey {
 			}
 			found[fp] = &WaitingKey{Key: coverage.NameOf(s.Keys[label], fp), Nodes: []string{d.Node}, From: d.On, At: map[string]time.Time{d.Node: d.At}, Reason: d.String(), Deletion: d}
 			if !d.Certs {
-				found[fp].BackedUp = backedup.FallbackOf(s, label, fp)
+				found[fp].BackedUp = catalog.FallbackOf(s, label, fp)
 			}
 		}
 	}

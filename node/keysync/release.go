@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -44,7 +44,7 @@ type WaitingKey struct {
 	Reason string               `json:"reason"`         // why it waits, the same for all keys of one policy
 
 	Deletion *coverage.Deletion `json:"deletion,omitempty"` // for a deleted key: what happens unless somebody keeps it
-	BackedUp backedup.Fallback  `json:"backed_up,omitzero"` // what can restore a deleted key; zero if only certificates are deleted
+	BackedUp catalog.Fallback   `json:"backed_up,omitzero"` // what can restore a deleted key; zero if only certificates are deleted
 }
 
 // Waiting lists the slots of which keys wait for a person, by label.
@@ -137,7 +137,7 @@ type Decided struct {
 
 	Fingerprints []string `json:"fingerprints,omitempty"` // the fingerprints of the keys
 
-	BackedUp []backedup.Fallback `json:"backed_up,omitempty"` // what brings back keys that are now deleted everywhere
+	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what brings back keys that are now deleted everywhere
 }
 
 // Release lets keys travel that wait for a person. They go on their way as soon as a node that holds them can send

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
 // dueToSeal returns those of some sealable keys that wait for no backup.
@@ -13,7 +13,7 @@ func dueToSeal(s *cluster.State, slot cluster.Slot, prints []string) []string {
 	if !slot.Sync.BackupFirst || len(prints) == 0 {
 		return prints
 	}
-	return backedup.Sealable(s, slot.Label, prints)
+	return catalog.Sealable(s, slot.Label, prints)
 }
 
 // countSealing counts the keys that nodes seal now under a policy, those that wait for nothing but a backup, and of the first, those
@@ -30,7 +30,7 @@ func countSealing(s *cluster.State, label string, p cluster.SyncPolicy) (due, wa
 		}
 	}
 	prints := dueToSeal(s, slot, slices.Collect(maps.Keys(all)))
-	for _, f := range backedup.Fallbacks(s, label, prints, "") {
+	for _, f := range catalog.Fallbacks(s, label, prints, "") {
 		if !f.Restorable() {
 			unsaved++
 		}
@@ -50,7 +50,7 @@ func SealWaits(s *cluster.State, label, fingerprint string) string {
 		return ""
 	case len(dueToSeal(s, slot, []string{fingerprint})) == 1:
 		return "each node seals it once all participating nodes have it, on at least two tokens, and its slot is active"
-	case backedup.OfKey(s, label, fingerprint).Restorable():
+	case catalog.OfKey(s, label, fingerprint).Restorable():
 		return "it waits for a backup on another machine"
 	}
 	return "it waits for a backup"

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/rewrap"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
@@ -348,7 +348,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 		h.Log.Warn("old results of drills cannot be removed", "error", err)
 	}
 	told := drills.Summary(id, actor, result)
-	told.Excused, told.Opens = excused, backedup.OpensOf(r.backup.file.Manifest)
+	told.Excused, told.Opens = excused, catalog.OpensOf(r.backup.file.Manifest)
 	passed := told.Passed()
 	s.Spare(&told)
 	if _, err := h.Cluster.Apply(ctx, &cluster.RecordDrill{Drill: told}, h.Self()); err != nil {

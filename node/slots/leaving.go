@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -34,7 +34,7 @@ type Leaving struct {
 
 	Same []string `json:"same_token,omitempty"` // other nodes that see the token, and go on using it
 
-	BackedUp []backedup.Fallback `json:"backed_up,omitempty"` // what brings back the keys in Alone
+	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what brings back the keys in Alone
 
 	Remembered []string `json:"remembered,omitempty"` // guards that apply again if the token or its keys come back
 }
@@ -100,7 +100,7 @@ func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) 
 	for _, k := range l.Alone {
 		alone = append(alone, k.Fingerprint)
 	}
-	l.BackedUp = backedup.Fallbacks(state, rec.Slot, alone, "")
+	l.BackedUp = catalog.Fallbacks(state, rec.Slot, alone, "")
 	return l
 }
 
@@ -148,7 +148,7 @@ func (l Leaving) Losses() (list []string) {
 
 // Fallbacks says what brings back the keys that no other node has, if the token is lost. It is no part of the act: a backup in the
 // meantime must not void an approval.
-func (l Leaving) Fallbacks() []string { return backedup.Sentences(l.BackedUp) }
+func (l Leaving) Fallbacks() []string { return catalog.Sentences(l.BackedUp) }
 
 // WayBack says how the token gets into a slot again, and how it is deleted.
 func (l Leaving) WayBack() string {

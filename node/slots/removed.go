@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -76,7 +76,7 @@ func (s *Slots) Removed(label string) []Removed {
 			r.Tokens = append(r.Tokens, RemovedToken{t, kept && by == slot.Label && t.Node == s.h.Name(), state.NowIn(slot, t)})
 		}
 		if label != "" {
-			r.Copies = backedup.Remaining(state, slot)
+			r.Copies = catalog.Remaining(state, slot)
 		}
 		list = append(list, r)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -205,9 +205,9 @@ func (c causes) suspects(p Problem) []suspect {
 	case backupsUnknown:
 		return []suspect{{kind: upgrading}}
 	case keysNotBackedUp:
-		return c.withoutBackup(backedup.Missing)
+		return c.withoutBackup(catalog.Missing)
 	case keysBackupOld:
-		return c.withoutBackup(backedup.Outdated)
+		return c.withoutBackup(catalog.Outdated)
 	case destructionOpen:
 		return c.notDestroying()
 	case keysMissing:
@@ -237,13 +237,13 @@ func (c causes) forAll(lists [][]suspect) []suspect {
 	return lists[0]
 }
 
-func (c causes) withoutBackup(status backedup.Status) []suspect {
+func (c causes) withoutBackup(status catalog.Status) []suspect {
 	var lists [][]suspect
 	for _, k := range c.v.BackedUp().With(status) {
 		switch k.Cause {
-		case backedup.Closed:
+		case catalog.Closed:
 			lists = append(lists, unusable("", k.Slot)[1:])
-		case backedup.NoCode:
+		case catalog.NoCode:
 			lists = append(lists, []suspect{{kind: codeOutdated}})
 		default:
 			return nil

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -22,7 +22,7 @@ func backupProblem(id Identity, severity, text, remedy string) Problem {
 
 // pendingBackup is a problem that the next automatic backup ends.
 func pendingBackup(id Identity, text string) Problem {
-	return Problem{id, Warn, text, words.BackupAdvice(backedup.Pending), paths.BackupsPending, "Show backups"}
+	return Problem{id, Warn, text, words.BackupAdvice(catalog.Pending), paths.BackupsPending, "Show backups"}
 }
 
 // Passing reports whether the problem is expected to end within moments, so that it need not interrupt people on other pages.
@@ -40,7 +40,7 @@ func (v *Situation) backupProblems() []Problem {
 	}
 	if b.Code == nil {
 		severity, lost := Info, "its accounts, policies and audit log"
-		if n := b.Coverage.Count[backedup.Missing]; n > 0 {
+		if n := b.Coverage.Count[catalog.Missing]; n > 0 {
 			severity, lost = Warn, words.Plural(n, "key")+" and "+lost
 		}
 		return append(list, backupProblem(noBackups.of("", ""), severity, "There are no backups of this cluster.", "If all nodes are lost, so are "+lost+". A security officer can create the recovery code; then nodes create backups automatically."))
@@ -53,32 +53,32 @@ func (v *Situation) backupProblems() []Problem {
 
 // keyProblems has one problem for each status and cause that keys lack a backup with.
 func (b Backups) keyProblems(now time.Time) (list []Problem) {
-	for _, status := range []backedup.Status{backedup.Missing, backedup.Outdated} {
+	for _, status := range []catalog.Status{catalog.Missing, catalog.Outdated} {
 		wanting := b.Coverage.With(status)
-		for _, cause := range backedup.Causes {
-			keys := slices.DeleteFunc(slices.Clone(wanting), func(k backedup.Key) bool { return k.Cause != cause })
+		for _, cause := range catalog.Causes {
+			keys := slices.DeleteFunc(slices.Clone(wanting), func(k catalog.Key) bool { return k.Cause != cause })
 			if len(keys) == 0 {
 				continue
 			}
 			id, text := keysNotBackedUp.of("", ""), keysAre(keys, "in no backup that can be restored")
-			if status == backedup.Outdated {
+			if status == catalog.Outdated {
 				id, text = keysBackupOld.of("", ""), keysAre(keys, "backed up only with earlier names or certificates")
 			}
-			if cause == backedup.Pending && !slices.ContainsFunc(keys, func(k backedup.Key) bool { return now.Sub(k.Since) > pendingMost }) {
+			if cause == catalog.Pending && !slices.ContainsFunc(keys, func(k catalog.Key) bool { return now.Sub(k.Since) > pendingMost }) {
 				list = append(list, pendingBackup(id, text))
 			} else {
 				list = append(list, backupProblem(id, Warn, text, words.BackupAdvice(cause)))
 			}
 		}
 	}
-	if keys := b.Coverage.With(backedup.Local); len(keys) > 0 && b.Coverage.Remote {
+	if keys := b.Coverage.With(catalog.Local); len(keys) > 0 && b.Coverage.Remote {
 		list = append(list, backupProblem(keysBackupLocal.of("", ""), Warn, keysAre(keys, "backed up only on the machines of nodes"), "Such backups are lost with their nodes. Activate the slot on a node that has a destination on another machine, or copy the file to such a destination of its node."))
 	}
 	return list
 }
 
 // keysAre is a sentence about some keys that names the first ones.
-func keysAre(keys []backedup.Key, what string) string {
+func keysAre(keys []catalog.Key, what string) string {
 	var names []string
 	for _, k := range keys[:min(len(keys), mostNamed)] {
 		names = append(names, KeyName(coverage.KeyName{Label: k.Label, ID: k.ID, Fingerprint: k.Fingerprint})+" (slot "+k.Slot+")")
@@ -100,14 +100,14 @@ func (b Backups) stateProblems() (list []Problem) {
 	}
 	switch {
 	case !b.Code.Confirmed: // which has its own problem, and is the cause
-	case c.Guards == backedup.Missing:
+	case c.Guards == catalog.Missing:
 		list = append(list, pendingBackup(stateNotBackedUp.of("", ""), "No stored backup opens with the current "+b.secrets()+"."))
-	case c.Guards == backedup.Outdated:
+	case c.Guards == catalog.Outdated:
 		list = append(list, pendingBackup(stateNotBackedUp.of("", ""), "The latest changes to accounts, policies or slots are in no backup."))
-	case c.Guards == backedup.Local && c.Remote:
+	case c.Guards == catalog.Local && c.Remote:
 		list = append(list, pendingBackup(stateNotBackedUp.of("", ""), "The latest changes to accounts, policies or slots are in no backup on another machine."))
 	}
-	if len(c.Codes) > 0 && b.Code.Confirmed && c.Guards != backedup.Missing {
+	if len(c.Codes) > 0 && b.Code.Confirmed && c.Guards != catalog.Missing {
 		list = append(list, pendingBackup(codesNotBackedUp.of("", ""), fmt.Sprintf("The current codes of %s are in no backup.", words.And(c.Codes))))
 	}
 	return list

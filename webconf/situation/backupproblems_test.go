@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
 func TestBackupProblems(t *testing.T) {
@@ -41,11 +41,11 @@ func TestBackupProblems(t *testing.T) {
 		"older node": {func(s *cluster.State, _ *cluster.BackupRun) { s.Nodes["node2"] = cluster.Node{Protocol: 3} }, "Not known", "It is not known"},
 	} {
 		for _, protect := range []func(*cluster.State){func(*cluster.State) {}, cards} {
-			s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protocol: backedup.Protocol}}}
+			s := &cluster.State{Nodes: map[string]cluster.Node{"node1": {Name: "node1", Protocol: catalog.Protocol}}}
 			s.Backup.Code = cluster.RecoveryCode{Public: []byte{1}, Owner: cluster.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
 			protect(s)
-			s.Backup.Drills = []cluster.Drill{{Time: now, Opens: backedup.Opens(s)}}
-			runs := []cluster.BackupRun{{Target: "nas", Time: now, Good: now, Opens: backedup.Opens(s), Guards: backedup.Guards(s), Codes: backedup.Codes(s, "node1")}}
+			s.Backup.Drills = []cluster.Drill{{Time: now, Opens: catalog.Opens(s)}}
+			runs := []cluster.BackupRun{{Target: "nas", Time: now, Good: now, Opens: catalog.Opens(s), Guards: catalog.Guards(s), Codes: catalog.Codes(s, "node1")}}
 			s.Backup.Runs = map[string][]cluster.BackupRun{"node1": runs}
 			c.change(s, &runs[0])
 			v := &Situation{Now: now, Node: "node1", State: s}

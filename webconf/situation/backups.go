@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -104,8 +104,8 @@ type KeyCount struct {
 
 // Counts returns the keys by status: those that are backed up, those that are not, and the others if there are any.
 func (b Backups) Counts() (list []KeyCount) {
-	for _, s := range backedup.Statuses {
-		if n := b.Coverage.Count[s]; n > 0 || s == backedup.Good || s == backedup.Missing && b.Coverage.Known {
+	for _, s := range catalog.Statuses {
+		if n := b.Coverage.Count[s]; n > 0 || s == catalog.Good || s == catalog.Missing && b.Coverage.Known {
 			list = append(list, KeyCount{words.BackedUpMark(s), n})
 		}
 	}
@@ -117,20 +117,20 @@ const mostWanting = 50
 
 // Wanting returns the first keys that lack a good backup, the worst first. Keys on the nodes only are left out as long as there is
 // no other place for them.
-func (b Backups) Wanting() []backedup.Key {
+func (b Backups) Wanting() []catalog.Key {
 	c := b.Coverage
-	keys := slices.Concat(c.With(backedup.Missing), c.With(backedup.Outdated))
+	keys := slices.Concat(c.With(catalog.Missing), c.With(catalog.Outdated))
 	if c.Remote {
-		keys = append(keys, c.With(backedup.Local)...)
+		keys = append(keys, c.With(catalog.Local)...)
 	}
-	keys = append(keys, c.With(backedup.Accepted)...)
+	keys = append(keys, c.With(catalog.Accepted)...)
 	return keys[:min(len(keys), mostWanting)]
 }
 
 // BackedUp judges the backups.
-func (v *Situation) BackedUp() backedup.Coverage {
+func (v *Situation) BackedUp() catalog.Coverage {
 	if v.backedUp == nil {
-		return backedup.Of(v.State)
+		return catalog.Of(v.State)
 	}
 	return v.backedUp()
 }

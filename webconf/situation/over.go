@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -110,18 +110,18 @@ func backupsKnown(v *Situation, _ Identity) bool {
 // backupStored reports whether a backup exists that the current recovery code opens.
 func backupStored(v *Situation, id Identity) bool {
 	if c := v.BackedUp(); c.Known {
-		return backupsKnown(v, id) && c.Guards != backedup.Missing
+		return backupsKnown(v, id) && c.Guards != catalog.Missing
 	}
 	return !NewBackups(v).Newest.IsZero()
 }
 
 func keysBackedUp(v *Situation, id Identity) bool {
-	return backupsKnown(v, id) && NewBackups(v).Coverage.Count[backedup.Missing] == 0
+	return backupsKnown(v, id) && NewBackups(v).Coverage.Count[catalog.Missing] == 0
 }
 
 func keysBackedUpElsewhere(v *Situation, id Identity) bool {
 	c := NewBackups(v).Coverage
-	return keysBackedUp(v, id) && c.Count[backedup.Outdated]+c.Count[backedup.Local] == 0
+	return keysBackedUp(v, id) && c.Count[catalog.Outdated]+c.Count[catalog.Local] == 0
 }
 
 // destinationWorks reports whether the destination has a good backup, or is no longer there.

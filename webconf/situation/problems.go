@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"
@@ -263,7 +263,7 @@ func (v *Situation) alone() []AloneOnNode {
 	var list []AloneOnNode
 	restorable := sync.OnceValue(func() map[slotKey]bool {
 		keys := map[slotKey]bool{}
-		for _, k := range v.BackedUp().With(backedup.Good, backedup.Local) {
+		for _, k := range v.BackedUp().With(catalog.Good, catalog.Local) {
 			keys[slotKey{k.Slot, k.Fingerprint}] = true
 		}
 		return keys

@@ -7,7 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
@@ -67,8 +67,8 @@ type Situation struct {
 	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
 	Outlets []notify.Outlet           // the recipients of this node
 
-	backedUp func() backedup.Coverage // nil: see BackedUp
-	keyless  bool                     // see LookHere
+	backedUp func() catalog.Coverage // nil: see BackedUp
+	keyless  bool                    // see LookHere
 }
 
 // LookHere is Look without the comparison of keys and backups, which takes long in a large cluster. It is enough for the problems

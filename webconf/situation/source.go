@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/keytable"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"
@@ -70,18 +70,18 @@ func (c *waitingCache) of(s *cluster.State, now time.Time) []keysync.Waiting {
 // A backupsCache keeps the verdict on the backups of the last state.
 type backupsCache struct {
 	mu      sync.Mutex
-	keys    backedup.Cache
+	keys    catalog.Cache
 	state   *cluster.State
-	verdict backedup.Coverage
+	verdict catalog.Coverage
 }
 
 // of returns a function that judges the backups when it is first called.
-func (c *backupsCache) of(s *cluster.State) func() backedup.Coverage {
-	return sync.OnceValue(func() backedup.Coverage {
+func (c *backupsCache) of(s *cluster.State) func() catalog.Coverage {
+	return sync.OnceValue(func() catalog.Coverage {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if s != c.state {
-			c.state, c.verdict = s, backedup.With(s, c.keys.OfKeys(s))
+			c.state, c.verdict = s, catalog.With(s, c.keys.OfKeys(s))
 		}
 		return c.verdict
 	})

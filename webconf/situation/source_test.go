@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/keytable"
@@ -142,8 +142,8 @@ func (h *history) step() string {
 		},
 		"backup": func() {
 			held := s.Keys[label][node].Keys
-			s = model.WithBackup(s, label, node, cluster.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: backedup.Opens(s),
-				Keys: backedup.KeysOf(slices.Collect(maps.Keys(held)), held)})
+			s = model.WithBackup(s, label, node, cluster.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: catalog.Opens(s),
+				Keys: catalog.KeysOf(slices.Collect(maps.Keys(held)), held)})
 		},
 		"recovery code": func() { s.Backup.Code.Public, s.Backup.Code.Set = pick(h, []byte{1}, []byte{1}, []byte{2}, nil), h.now },
 		"answer":        func() { s, h.seen = h.s, model.Set(h.seen, node, acts.Seen{Answers: h.IntN(3) > 0, Last: h.now}) },
@@ -168,19 +168,19 @@ func shown(t *testing.T, list []coverage.KeyCoverage) (lines []string) {
 }
 
 // plainBackups judges each key by itself.
-func plainBackups(s *cluster.State) backedup.Coverage {
-	var keys []backedup.Key
+func plainBackups(s *cluster.State) catalog.Coverage {
+	var keys []catalog.Key
 	for slot, held := range s.Keys {
 		for fp := range coverage.KeyNames(held) {
 			if _, destroyed := s.Destruction(slot, fp); !destroyed {
-				keys = append(keys, backedup.OfKey(s, slot, fp))
+				keys = append(keys, catalog.OfKey(s, slot, fp))
 			}
 		}
 	}
-	slices.SortFunc(keys, func(a, b backedup.Key) int {
+	slices.SortFunc(keys, func(a, b catalog.Key) int {
 		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
-	return backedup.With(s, keys)
+	return catalog.With(s, keys)
 }
 
 // After any changes, a Source gives what a full comparison gives, and leaves its earlier results as they were. KEYFERRY_HISTORIES says
@@ -190,7 +190,7 @@ func TestSourceIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, presences, statuses, waited := testenv.Seed(t), map[coverage.Presence]int{}, map[backedup.Status]int{}, 0
+	first, presences, statuses, waited := testenv.Seed(t), map[coverage.Presence]int{}, map[catalog.Status]int{}, 0
 	for round := range rounds {
 		h, source := newHistory(rand.New(rand.NewPCG(first, uint64(round))), historyNodes, historySlots, historyKeys), new(Source)
 		var steps []string

@@ -4,39 +4,39 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // BackedUpMark says how well a key is backed up.
-func BackedUpMark(s backedup.Status) Mark {
+func BackedUpMark(s catalog.Status) Mark {
 	switch s {
-	case backedup.Good:
+	case catalog.Good:
 		return Mark{Tone: "ok", Icon: "ok", Word: "Backed up"}
-	case backedup.Local:
+	case catalog.Local:
 		return Mark{Tone: "warn", Icon: "warn", Word: "On the nodes only"}
-	case backedup.Outdated:
+	case catalog.Outdated:
 		return Mark{Tone: "warn", Icon: "warn", Word: "Backup outdated"}
-	case backedup.Accepted:
+	case catalog.Accepted:
 		return Mark{Tone: "mute", Icon: "check", Word: "Accepted"}
-	case backedup.Unknown:
+	case catalog.Unknown:
 		return Mark{Tone: "mute", Icon: "wait", Word: "Not known"}
 	}
 	return Mark{Tone: "warn", Icon: "warn", Word: "In no backup"}
 }
 
-var backupAdvice = map[backedup.Cause]string{
-	backedup.Pending: "A backup follows automatically. If it does not, check that the node is running, and read its log.",
-	backedup.Closed:  "Activate the slot. A backup follows automatically; then you can deactivate the slot again.",
-	backedup.NoCode:  "A security officer must enter the recovery code under Backups. Then a backup follows automatically.",
-	backedup.Stays:   "Such a key cannot leave its HSM. Back it up with the tools of the HSM or replace it, or accept on the key's page that it stays there.",
-	backedup.NoWrap:  "The HSM does not wrap keys in a way that Keyferry can use. Its self-test says why. Allow key wrapping on the HSM, or back it up with its own tools.",
-	backedup.NoTrial: "The HSM does not unwrap keys, so it cannot test them for a backup. Allow unwrapping on the HSM and repeat its self-test, or back it up with its own tools.",
-	backedup.NoRelay: "The HSM wraps keys only with RSA, and the node's admin token refuses RSA-OAEP with SHA-256. Allow that mechanism there and create a backup, or copy the key to another node.",
+var backupAdvice = map[catalog.Cause]string{
+	catalog.Pending: "A backup follows automatically. If it does not, check that the node is running, and read its log.",
+	catalog.Closed:  "Activate the slot. A backup follows automatically; then you can deactivate the slot again.",
+	catalog.NoCode:  "A security officer must enter the recovery code under Backups. Then a backup follows automatically.",
+	catalog.Stays:   "Such a key cannot leave its HSM. Back it up with the tools of the HSM or replace it, or accept on the key's page that it stays there.",
+	catalog.NoWrap:  "The HSM does not wrap keys in a way that Keyferry can use. Its self-test says why. Allow key wrapping on the HSM, or back it up with its own tools.",
+	catalog.NoTrial: "The HSM does not unwrap keys, so it cannot test them for a backup. Allow unwrapping on the HSM and repeat its self-test, or back it up with its own tools.",
+	catalog.NoRelay: "The HSM wraps keys only with RSA, and the node's admin token refuses RSA-OAEP with SHA-256. Allow that mechanism there and create a backup, or copy the key to another node.",
 }
 
 // BackupAdvice says what removes the cause for which a key lacks a backup; empty if there is none.
-func BackupAdvice(c backedup.Cause) string { return backupAdvice[c] }
+func BackupAdvice(c catalog.Cause) string { return backupAdvice[c] }
 
 // LeftOut continues a sentence about a backup with the keys that are not in it; empty if there are none.
 func LeftOut(list []backup.LeftOut) string {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -67,18 +67,18 @@ func listBackupFiles(c *call, p api.Page) ([]backups.Stored, error) {
 	return paginate(c, p, list, backups.Stored.Path)
 }
 
-func listBackupCoverage(c *call, q api.ListBackupCoverageRequest) ([]backedup.Key, error) {
+func listBackupCoverage(c *call, q api.ListBackupCoverageRequest) ([]catalog.Key, error) {
 	s := c.m.State()
-	var keys []backedup.Key
+	var keys []catalog.Key
 	switch _, exists := s.Slots[q.Slot]; {
 	case q.Slot == "":
-		keys = backedup.OfKeys(s)
+		keys = catalog.OfKeys(s)
 	case exists:
-		keys = backedup.OfSlot(s, q.Slot)
+		keys = catalog.OfSlot(s, q.Slot)
 	default:
 		return nil, httperr.NotFound("there is no slot %q", acts.Clipped(q.Slot))
 	}
-	return paginate(c, q.Page, keys, func(k backedup.Key) string { return k.Slot + "/" + k.Fingerprint })
+	return paginate(c, q.Page, keys, func(k catalog.Key) string { return k.Slot + "/" + k.Fingerprint })
 }
 
 func setBackupPlan(c *call, q api.SetBackupPlanRequest) (backups.View, error) {

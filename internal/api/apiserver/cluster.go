@@ -5,7 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -60,7 +60,7 @@ func compareNodes(c *call, _ api.None) (node.Agreement, error) { return c.m.Peer
 
 func getNodeLosses(c *call, q api.NodeRef) (api.NodeLosses, error) {
 	l, err := c.m.Losses(q.Node)
-	return api.NodeLosses{Losses: l, BackedUp: backedup.OnlyOn(c.m.State(), l.Node)}, err
+	return api.NodeLosses{Losses: l, BackedUp: catalog.OnlyOn(c.m.State(), l.Node)}, err
 }
 
 func removeNode(c *call, q api.RemoveNodeRequest) (api.None, error) {

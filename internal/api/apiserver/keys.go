@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -48,7 +48,7 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	s := c.m.State()
 	return api.GetKeyResponse{
 		KeyDetails: details,
-		BackedUp:   backedup.FallbackOf(s, q.Slot, fp),
+		BackedUp:   catalog.FallbackOf(s, q.Slot, fp),
 		Sealing:    keysync.SealWaits(s, q.Slot, fp),
 		Clients:    signing.ClientsOf(s, q.Slot, fp, time.Now()),
 	}, err

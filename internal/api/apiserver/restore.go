@@ -2,7 +2,7 @@ package apiserver
 
 import (
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/checklist"
+	"github.com/keyferry/keyferry/internal/backups/checklist"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/node/acts"

@@ -143,8 +143,8 @@ const componentPath = "#/components/schemas/"
 
 // prefixes has the released prefix of schemas for packages whose name may differ from it. Other packages use their name.
 var prefixes = map[string]string{
-	module + "internal/backedup":       "backedup",
-	module + "internal/access/explain": "whocan",
+	module + "internal/backups/catalog": "backedup",
+	module + "internal/access/explain":  "whocan",
 }
 
 // componentName always includes the package, so that a new type never renames another. It avoids the

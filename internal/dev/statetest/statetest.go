@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/backedup"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/reconcile"
 )
 
@@ -67,15 +67,15 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 			slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: name, Mode: cluster.Generated, State: cluster.Active, Since: since, Receiver: "statement"}
 			s.Keys[slot.Label][name] = cluster.Inventory{Keys: With(held, nil), Reported: since}
 		}
-		marks := backedup.KeysOf(slices.Collect(maps.Keys(held)), held)
+		marks := catalog.KeysOf(slices.Collect(maps.Keys(held)), held)
 		for _, name := range names {
-			s = WithBackup(s, slot.Label, name, cluster.StoredBackup{Target: "nas", File: name + ".tar", Created: since, Opens: backedup.Opens(s), Keys: marks})
+			s = WithBackup(s, slot.Label, name, cluster.StoredBackup{Target: "nas", File: name + ".tar", Created: since, Opens: catalog.Opens(s), Keys: marks})
 		}
 	}
 	s.Backup.Runs = map[string][]cluster.BackupRun{}
-	opens, guards := backedup.Opens(s), backedup.Guards(s)
+	opens, guards := catalog.Opens(s), catalog.Guards(s)
 	for _, name := range names {
-		s.Backup.Runs[name] = []cluster.BackupRun{{Target: "nas", Time: since, Good: since, File: name + ".tar", Opens: opens, Guards: guards, Codes: backedup.Codes(s, name)}}
+		s.Backup.Runs[name] = []cluster.BackupRun{{Target: "nas", Time: since, Good: since, File: name + ".tar", Opens: opens, Guards: guards, Codes: catalog.Codes(s, name)}}
 	}
 	return s
 }

@@ -1,6 +1,6 @@
-// Package backedup decides which stored backup restores each key, when another backup is needed, and which ones may be deleted. It
+// Package catalog decides which stored backup restores each key, when another backup is needed, and which ones may be deleted. It
 // is pure: it sees the replicated state and catalogs, never a file or a token. DESIGN.md explains the rules.
-package backedup
+package catalog
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package backedup
+package catalog
 
 import (
 	"cmp"
