@@ -249,7 +249,7 @@ func begunActs(t *testing.T) []string {
 		t.Fatal(err)
 	}
 	objects, _ := filepath.Glob("../internal/remote/objects/*.go") // the pattern is valid
-	files = append(slices.Concat(files, parts, objects), "../internal/cardops/cardops.go")
+	files = append(slices.Concat(files, parts, objects), "../internal/cards/cards.go")
 	var source strings.Builder
 	for _, f := range files {
 		if b, err := os.ReadFile(f); err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/cardops"
-	"github.com/keyferry/keyferry/internal/cardworker"
+	"github.com/keyferry/keyferry/internal/cards"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/internal/remote"
 	"github.com/keyferry/keyferry/internal/remote/objects"
@@ -69,7 +69,7 @@ type Member struct {
 	HSMs      *hsms.HSMs
 	Forward   *forward.Peer
 	Readers   *cardworker.Readers
-	Cards     *cardops.Cards
+	Cards     *cards.Cards
 	Remote    *remote.Mux
 
 	node     *Node
@@ -141,7 +141,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 		NewCode:   func() (string, error) { return n.codes.create(store.Single) }})
 	m.Passkeys = people.NewPasskeys(m.host, m.Accounts, n.cfg.PasskeyDomain, n.cfg.WebURL)
 	m.Custody = custody.New(m.host, custody.Around{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName, Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf})
-	m.Cards = cardops.New(m.host, m.Readers)
+	m.Cards = cards.New(m.host, m.Readers)
 	m.Approvals = approvals.New(m.host, m.Passkeys)
 	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect})
 	m.Backups = backups.New(m.host, aroundBackups(m))

@@ -16,7 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cardworker"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/notify"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"

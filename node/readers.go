@@ -1,6 +1,6 @@
 package node
 
-import "github.com/keyferry/keyferry/internal/cardworker"
+import "github.com/keyferry/keyferry/internal/cards/cardworker"
 
 // cardConfig completes the configuration of the card readers.
 func (m *Member) cardConfig(cfg Config) cardworker.Config {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/cardworker"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	_ "github.com/keyferry/keyferry/internal/dev/pivcard" // this binary is the card worker
 )
 

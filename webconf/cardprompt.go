@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/internal/cardops"
+	"github.com/keyferry/keyferry/internal/cards"
 	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/webconf/words"
 )
@@ -40,7 +40,7 @@ type cardPrompt struct {
 
 // A promptedCard is in a reader.
 type promptedCard struct {
-	cardops.Inserted
+	cards.Inserted
 	Value  string
 	Chosen bool
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/cardops"
+	"github.com/keyferry/keyferry/internal/cards"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/restore"
@@ -41,7 +41,7 @@ func cardPages(v *situation.Situation, opened restore.Opened, text string) (list
 	step, prompt := stepOf(asked)
 	inserted := func(k reader.Card, refusal error) promptedCard {
 		k.Label, k.Reader, k.Tries = text, text, reader.TriesFewer
-		return promptedCard{Inserted: cardops.Inserted{Card: k, Known: held[0], Refusal: refusal}, Value: "01"}
+		return promptedCard{Inserted: cards.Inserted{Card: k, Known: held[0], Refusal: refusal}, Value: "01"}
 	}
 	for _, p := range []cardPrompt{{AtDesk: true}, {AtDesk: true, HasReader: true, NewPIN: true}, {}, {Trouble: text},
 		{Cards: []promptedCard{inserted(reader.Card{PINPad: true}, nil)}},

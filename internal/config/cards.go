@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/cardworker"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 )
 
 // Cards are the smart card readers of the node.

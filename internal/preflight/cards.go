@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/internal/cardworker"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 )
 
 // cards loads the library for smart cards in a worker, and asks it for the readers.

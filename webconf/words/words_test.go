@@ -47,7 +47,7 @@ func nodeActs(t *testing.T) (names []string) {
 		t.Fatal(err)
 	}
 	objects, _ := filepath.Glob("../../internal/remote/objects/*.go") // the pattern is valid
-	parts = append(append(parts, objects...), "../../internal/cardops/cardops.go")
+	parts = append(append(parts, objects...), "../../internal/cards/cards.go")
 	texts := map[string]string{} // constants
 	var given []ast.Expr
 	look := func(n ast.Node) bool {

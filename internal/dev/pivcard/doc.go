@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/keyferry/keyferry/internal/cardworker"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 )
 
 // init runs the test binary as one of the programs that tests with cards start, whatever its TestMain does.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/cardworker"
+	"github.com/keyferry/keyferry/internal/cards/cardworker"
 )
 
 // Software is a SoftHSM whose tokens stand for inserted cards.

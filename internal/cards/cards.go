@@ -1,6 +1,6 @@
-// Package cardops uses smart cards in the readers of a node for people in the console. It decides who may enter a PIN for which card,
+// Package cards uses smart cards in the readers of a node for people in the console. It decides who may enter a PIN for which card,
 // and records each attempt before it is made: wrong PINs use up a card's tries, and the person need not be near the reader.
-package cardops
+package cards
 
 import (
 	"context"
