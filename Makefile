@@ -78,7 +78,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/dev/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/guides internal/api/openapi internal/reconcile/model syncpkg pubkey internal/backups/catalog internal/certs internal/keyfile internal/preflight internal/configure
+SEQUENTIAL := internal/console/guides internal/api/openapi internal/reconcile/model syncpkg pubkey internal/backups/catalog internal/certs internal/keyfile internal/preflight internal/configure
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/console/keylist"
+	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/httperr"
-	"github.com/keyferry/keyferry/internal/keylist"
-	"github.com/keyferry/keyferry/internal/listing"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/keylist"
+	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/situation"
 )

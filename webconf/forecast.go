@@ -3,7 +3,7 @@ package webconf
 import (
 	"cmp"
 
-	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/situation"

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"net/http"
 
-	"github.com/keyferry/keyferry/internal/guides"
+	"github.com/keyferry/keyferry/internal/console/guides"
 	"github.com/labstack/echo/v4"
 )
 

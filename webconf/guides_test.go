@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/assets"
-	"github.com/keyferry/keyferry/internal/guides"
+	"github.com/keyferry/keyferry/internal/console/guides"
 )
 
 // guidePages are the index and one guide. TestGuidesInTheFrame draws all of them once.

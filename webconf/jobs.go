@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"

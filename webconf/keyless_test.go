@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/keylist"
+	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/remote"
 	"github.com/keyferry/keyferry/internal/remote/remotetest"
 	"github.com/keyferry/keyferry/node/issuing"

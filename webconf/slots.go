@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/listing"
+	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"

@@ -72,7 +72,7 @@ func TestUnknownNames(t *testing.T) {
 
 // TestIndex requires that the index has every guide, and the same topics and order as the table in README.md.
 func TestIndex(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
+	readme, err := os.ReadFile("../../../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/auditlog"
-	"github.com/keyferry/keyferry/internal/guides"
-	"github.com/keyferry/keyferry/internal/keylist"
+	"github.com/keyferry/keyferry/internal/console/guides"
+	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"
