@@ -78,7 +78,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/dev/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/console/guides internal/api/openapi internal/reconcile/model syncpkg pubkey internal/backups/catalog internal/certs internal/keyfile internal/preflight internal/configure
+SEQUENTIAL := internal/console/guides internal/api/openapi internal/reconcile/model syncpkg pubkey internal/backups/catalog internal/certs internal/keyfile internal/daemon/preflight internal/daemon/configure
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
@@ -243,7 +243,7 @@ all-screenshots: deps-test ## a picture of each page to screenshots/: light, dar
 docs: ## write the OpenAPI document, docs/api and the API's table of permissions, docs/settings.md, and the tables in the guides on notifications and HSMs
 	$(GO) test ./internal/api/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
 	$(GO) test ./internal/api/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
-	$(GO) test ./internal/config -run '^TestSettingsReference$$' -count=1 -update
+	$(GO) test ./internal/daemon/config -run '^TestSettingsReference$$' -count=1 -update
 	$(GO) test ./webconf/situation -run '^TestGuideHasAllKinds$$' -count=1 -update
 	$(GO) test ./hsm -run '^TestPairs$$' -count=1 -update
 	$(GO) test ./node -run '^TestWhichHSMs$$' -count=1 -update

@@ -16,7 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/demo"
+	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/keyferry/keyferry/internal/remote/agent"
 	requests "github.com/keyferry/keyferry/node/signing"
 	"github.com/miekg/pkcs11"

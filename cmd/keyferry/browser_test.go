@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/demo"
+	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/keyferry/keyferry/internal/dev/browsertest"
 	"github.com/keyferry/keyferry/node/coverage"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
-	"github.com/keyferry/keyferry/internal/demo"
+	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/preflight"
+	"github.com/keyferry/keyferry/internal/daemon/preflight"
 	"github.com/keyferry/keyferry/internal/sys/unixsock"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"

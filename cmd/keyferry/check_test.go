@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/configure"
-	"github.com/keyferry/keyferry/internal/preflight"
+	"github.com/keyferry/keyferry/internal/daemon/configure"
+	"github.com/keyferry/keyferry/internal/daemon/preflight"
 )
 
 // TestConfigureAndCheck takes a node from the packaged file to a member, and checks it on the way.

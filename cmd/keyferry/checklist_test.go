@@ -11,7 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // lostWithKeys returns a backup of a lost cluster that has the keys of the slots a and b but not those of c, its recovery code,

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/spf13/cobra"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/worker"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/spf13/cobra"
 )
 

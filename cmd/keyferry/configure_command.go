@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/configure"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/daemon/configure"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 )

@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/demo"
+	"github.com/keyferry/keyferry/internal/daemon/demo"
 	"github.com/spf13/cobra"
 )
 

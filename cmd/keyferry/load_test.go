@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/demo"
+	"github.com/keyferry/keyferry/internal/daemon/demo"
 )
 
 var loadTime = flag.Duration("load", 30*time.Second, "how long BenchmarkLoad lasts")

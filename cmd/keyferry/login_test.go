@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // personCard makes a client certificate, writes it to a file, and gives it with its key.

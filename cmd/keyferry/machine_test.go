@@ -20,7 +20,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
-	"github.com/keyferry/keyferry/internal/demo"
+	"github.com/keyferry/keyferry/internal/daemon/demo"
 )
 
 var enrollmentCode = regexp.MustCompile(`kfc_\w+`)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // TestOffersByCommand closes a slot, seals it and removes its keys, in a script and at a terminal.

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/demo"
+	"github.com/keyferry/keyferry/internal/daemon/demo"
 )
 
 // powerCut ends all daemons with SIGKILL and starts them again. Then three people in three browsers, each at

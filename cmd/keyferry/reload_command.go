@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/daemon"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/spf13/cobra"
 )
 

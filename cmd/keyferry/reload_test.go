@@ -16,8 +16,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/daemon"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node"
 	toml "github.com/pelletier/go-toml/v2"
 )

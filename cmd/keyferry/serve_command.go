@@ -4,8 +4,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/config"
 	"github.com/keyferry/keyferry/internal/daemon"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/spf13/cobra"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/support"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/daemon/support"
 	toml "github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 )

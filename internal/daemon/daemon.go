@@ -10,8 +10,8 @@ import (
 	"syscall"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/support"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/daemon/support"
 	"github.com/keyferry/keyferry/internal/sys/proc"
 	"github.com/keyferry/keyferry/internal/webcert"
 	"github.com/keyferry/keyferry/node"

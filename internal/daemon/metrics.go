@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/webconf"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 const metricsToken = "a token that nobody guesses"

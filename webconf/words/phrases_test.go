@@ -70,7 +70,7 @@ func TestPlainWords(t *testing.T) {
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatal(err)
 	}
-	for _, dir := range append(append(parts, pages...), "..", "../../cmd/keyferry", "../../identity", "../../internal/daemon", "../../internal/demo", "../../internal/access/explain", "../../node") {
+	for _, dir := range append(append(parts, pages...), "..", "../../cmd/keyferry", "../../identity", "../../internal/daemon", "../../internal/daemon/demo", "../../internal/access/explain", "../../node") {
 		if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 			continue
 		}

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/service"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"golang.org/x/sys/unix"
 )
 
@@ -52,7 +52,7 @@ func (c *checker) port(setting, address string, at netip.AddrPort) {
 	case errors.Is(err, unix.EADDRINUSE):
 		c.portInUse(setting, address, at)
 	case errors.Is(err, unix.EACCES) && c.Account.Unit.Grants("CAP_NET_BIND_SERVICE"):
-		c.add(setting, Unchecked, "this command lacks the capability for "+address+" that "+service.UnitName+" has", "run it as root")
+		c.add(setting, Unchecked, "this command lacks the capability for "+address+" that "+systemd.UnitName+" has", "run it as root")
 	case errors.Is(err, unix.EACCES):
 		c.add(setting, Failed, fmt.Sprintf("user %s may not listen on port %d", c.Account.User, at.Port()),
 			"start the daemon with AmbientCapabilities=CAP_NET_BIND_SERVICE, as the packaged unit does, or use a port above 1023")

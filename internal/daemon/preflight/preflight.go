@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"github.com/keyferry/keyferry/internal/membernote"
-	"github.com/keyferry/keyferry/internal/service"
 )
 
 // A Result is the outcome of one check.
@@ -54,7 +54,7 @@ func (r Report) Count(result Result) (n int) {
 // A request has what the checks need to know and the daemon's user may be unable to find out.
 type request struct {
 	Path      string
-	Account   service.Account
+	Account   systemd.Account
 	Daemon    Daemon
 	Listeners []listener
 	TokenDirs map[string]string // by module, for those that keep their tokens in files
@@ -142,7 +142,7 @@ func (c *checker) configuration() bool {
 		c.add(subject, Warning, "all users can change "+c.Path+", and so load their own code into the daemon's workers", "chmod o-w "+quoted(c.Path))
 	}
 	if u := c.Account.Unit; u != nil && u.Outdated {
-		c.add("systemd", Warning, "the files of "+service.UnitName+" have changed, and this check used the old ones", "systemctl daemon-reload")
+		c.add("systemd", Warning, "the files of "+systemd.UnitName+" have changed, and this check used the old ones", "systemctl daemon-reload")
 	}
 	if u := c.Account.Unit; u != nil && u.EnvFiles {
 		c.add("systemd", Unchecked, "the variables from EnvironmentFile= were not set for this check", "put those of a module into its env")
@@ -151,7 +151,7 @@ func (c *checker) configuration() bool {
 }
 
 // describe says whose permissions the checks had.
-func describe(a service.Account) string {
+func describe(a systemd.Account) string {
 	text := fmt.Sprintf("%s (%s); groups: %s", a.User, a.Why, strings.Join(a.GroupNames(), ", "))
 	switch {
 	case a.UID == 0:

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/service"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"github.com/keyferry/keyferry/syncpkg"
 	"golang.org/x/sys/unix"
 )
 
-func checkSwap(a service.Account) Finding {
+func checkSwap(a systemd.Account) Finding {
 	return judgeSwap(os.DirFS("/"), a.Unit != nil && a.Unit.LocksMemory)
 }
 

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/membernote"
-	"github.com/keyferry/keyferry/internal/service"
 )
 
 func TestMain(m *testing.M) {
@@ -324,22 +324,22 @@ func TestUnit(t *testing.T) {
 	const tss = 4321
 	n.must(os.Chown(n.dir+"/tpm", 0, tss))
 	n.must(os.Chown(n.dir+"/of-root", 0, 0))
-	as := func(unit *service.Unit, groups ...uint32) []Finding {
+	as := func(unit *systemd.Unit, groups ...uint32) []Finding {
 		unit.Env = []string{"SOFTHSM2_CONF=" + n.dir + "/softhsm2.conf"}
-		findings, err := runAs(t.Context(), request{Path: n.path, Account: service.Account{User: "nobody", UID: testenv.Nobody, GID: testenv.Nobody, Groups: groups, Unit: unit}})
+		findings, err := runAs(t.Context(), request{Path: n.path, Account: systemd.Account{User: "nobody", UID: testenv.Nobody, GID: testenv.Nobody, Groups: groups, Unit: unit}})
 		n.must(err)
 		return findings
 	}
-	plain := as(&service.Unit{})
+	plain := as(&systemd.Unit{})
 	for _, want := range []string{"ok module soft:", "failed seal.tpm:...adduser nobody 4321", "failed socket:...install -d -o nobody", "ok backup b:", "ok seal.passphrase_file:"} {
 		n.expect(plain, want)
 	}
-	sandboxed := as(&service.Unit{Directories: []string{n.dir + "/of-root/run"}, Hidden: []string{n.dir + "/home"}, ReadOnly: []string{n.dir + "/etc"}}, tss)
+	sandboxed := as(&systemd.Unit{Directories: []string{n.dir + "/of-root/run"}, Hidden: []string{n.dir + "/home"}, ReadOnly: []string{n.dir + "/etc"}}, tss)
 	for _, want := range []string{"ok seal.tpm:", "ok socket:", "failed backup b:...ReadWritePaths=", "failed seal.passphrase_file:...ProtectHome="} {
 		n.expect(sandboxed, want)
 	}
-	n.expect(as(&service.Unit{Capabilities: []string{"CAP_DAC_OVERRIDE"}}), "ok seal.tpm:")
+	n.expect(as(&systemd.Unit{Capabilities: []string{"CAP_DAC_OVERRIDE"}}), "ok seal.tpm:")
 
 	n.must(os.Chown(n.path, 0, 0))
-	n.expect(as(&service.Unit{}), "failed configuration:...chgrp nogroup DIR/keyferry.toml")
+	n.expect(as(&systemd.Unit{}), "failed configuration:...chgrp nogroup DIR/keyferry.toml")
 }

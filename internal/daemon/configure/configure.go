@@ -10,9 +10,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"github.com/keyferry/keyferry/internal/membernote"
-	"github.com/keyferry/keyferry/internal/service"
 )
 
 // ErrNoneInstalled says that there is no module to choose.
@@ -67,7 +67,7 @@ func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	account, err := service.Find(ctx, path, file.DataDir)
+	account, err := systemd.Find(ctx, path, file.DataDir)
 	if err != nil {
 		return Result{}, err
 	}
@@ -167,7 +167,7 @@ func (c *change) chooseHost(host string) error {
 }
 
 // save writes the configuration last, so that it never names files that are missing.
-func (c *change) save(account service.Account) error {
+func (c *change) save(account systemd.Account) error {
 	if !c.Changed() {
 		return nil
 	}
@@ -179,7 +179,7 @@ func (c *change) save(account service.Account) error {
 	return writeFile(c.path, c.Text(), 0o640, account)
 }
 
-func (c *change) next(account service.Account) []string {
+func (c *change) next(account systemd.Account) []string {
 	serve := "keyferry serve"
 	if c.path != config.DefaultPath {
 		serve += " --config " + c.path

@@ -12,8 +12,8 @@ import (
 	"os/exec"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/service"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 )
 
 // ChildCommand is the argument with which the program must call Child.
@@ -37,9 +37,9 @@ func Check(ctx context.Context, path string, find func(ctx context.Context, sock
 		return Report{}, fmt.Errorf("%w. Run this command as root", err)
 	}
 	if err != nil {
-		return Report{Findings: []Finding{{Subject: "configuration", Result: Failed, Text: err.Error()}, withoutConfiguration, checkSwap(service.Account{}), checkClock("")}}, nil
+		return Report{Findings: []Finding{{Subject: "configuration", Result: Failed, Text: err.Error()}, withoutConfiguration, checkSwap(systemd.Account{}), checkClock("")}}, nil
 	}
-	account, err := service.Find(ctx, path, cfg.DataDir)
+	account, err := systemd.Find(ctx, path, cfg.DataDir)
 	if err != nil {
 		return Report{}, err
 	}

@@ -1,5 +1,5 @@
-// Package service finds out under which account, and in which systemd unit, the daemon of a configuration runs.
-package service
+// Package systemd finds out under which account, and in which systemd unit, the daemon of a configuration runs.
+package systemd
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // packagedUser is the user that the package creates.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"golang.org/x/sys/unix"
 )
 

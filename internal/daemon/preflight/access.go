@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/config"
-	"github.com/keyferry/keyferry/internal/service"
+	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"golang.org/x/sys/unix"
 )
 
@@ -80,11 +80,11 @@ func (c *checker) creatableDir(path string) error {
 func (c *checker) sandbox(path string, mode uint32) error {
 	for _, p := range []string{path, resolved(path)} {
 		if c.Account.Unit.Hides(p) {
-			return failure(service.UnitName+" hides "+p+" from the daemon", "use a place outside /home and /root, or change ProtectHome= or InaccessiblePaths= with \"systemctl edit keyferry\"")
+			return failure(systemd.UnitName+" hides "+p+" from the daemon", "use a place outside /home and /root, or change ProtectHome= or InaccessiblePaths= with \"systemctl edit keyferry\"")
 		}
 	}
 	if mode&unix.W_OK != 0 && c.Account.Unit.Protects(resolved(path)) {
-		return failure(service.UnitName+" makes "+path+" read-only for the daemon", "use a place below /var, or add it to ReadWritePaths= with \"systemctl edit keyferry\"")
+		return failure(systemd.UnitName+" makes "+path+" read-only for the daemon", "use a place below /var, or add it to ReadWritePaths= with \"systemctl edit keyferry\"")
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (c *checker) denied(path string, mode uint32) error {
 	user, gid := c.Account.User, info.Sys().(*syscall.Stat_t).Gid
 	switch {
 	case gid != 0 && uint32(info.Mode().Perm()>>3)&mode == mode:
-		return failure(text, fmt.Sprintf("adduser %s %s, then restart the daemon if it runs", user, service.GroupName(gid)))
+		return failure(text, fmt.Sprintf("adduser %s %s, then restart the daemon if it runs", user, systemd.GroupName(gid)))
 	case mode == unix.X_OK:
 		return failure(text, fmt.Sprintf("setfacl -m u:%s:x %s (from the package acl), or use another place", user, quoted(at)))
 	case info.Mode()&fs.ModeDevice != 0:
@@ -199,7 +199,7 @@ func resolved(path string) string {
 	return path
 }
 
-func (c *checker) group() string { return service.GroupName(c.Account.GID) }
+func (c *checker) group() string { return systemd.GroupName(c.Account.GID) }
 
 var plainPath = regexp.MustCompile(`^[\w./+:@-]+$`)
 

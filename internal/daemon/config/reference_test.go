@@ -74,7 +74,7 @@ func settingsOf(t *testing.T, typ reflect.Type, section string, reloads bool) (l
 
 const referenceHead = `# Settings and ports
 
-<!-- written by make docs, from the tags in internal/config -->
+<!-- written by make docs, from the tags in internal/daemon/config -->
 
 The daemon reads ~/etc/keyferry/keyferry.toml~, or the file named with ~--config~. The file is in [TOML](https://toml.io), and an unknown setting is an error. Only a ~[[module]]~ is required; ~keyferry configure~ writes it. After a change, run ~keyferry serve --check~. The column "applied by" says whether [a reload](guides/reload.md) is enough.
 
@@ -153,7 +153,7 @@ Each node must reach the ~peer.address~ of all others, without a proxy that ends
 
 // TestSettingsReference compares docs/settings.md with the code, and writes it if -update is given.
 func TestSettingsReference(t *testing.T) {
-	const path = "../../docs/settings.md"
+	const path = "../../../docs/settings.md"
 	all := settingsOf(t, reflect.TypeFor[File](), "", false)
 	if t.Failed() {
 		return
@@ -169,7 +169,7 @@ func TestSettingsReference(t *testing.T) {
 	}
 }
 
-const packagedFile = "../../packaging/keyferry.toml"
+const packagedFile = "../../../packaging/keyferry.toml"
 
 func packagedText(t *testing.T) string {
 	t.Helper()

@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/node/libraries"
 )
 

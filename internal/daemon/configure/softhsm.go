@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/keyferry/keyferry/internal/service"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 )
 
 // softHSM is the configuration and token directory that a node gets for itself. Debian's own are for the group softhsm, and one
@@ -19,7 +19,7 @@ func newSoftHSM(configPath, dataDir string) *softHSM {
 }
 
 // prepare creates both, unless the configuration exists: that may name a directory with tokens.
-func (s *softHSM) prepare(account service.Account) error {
+func (s *softHSM) prepare(account systemd.Account) error {
 	if _, err := os.Lstat(s.conf); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/service"
+	"github.com/keyferry/keyferry/internal/daemon/systemd"
 	"github.com/keyferry/keyferry/node/store"
 	"golang.org/x/sys/unix"
 )
 
 // writeFile replaces a file atomically, and keeps its owner, permissions and a link to it. A new file gets mode and the account's group.
-func writeFile(path string, text []byte, mode fs.FileMode, account service.Account) error {
+func writeFile(path string, text []byte, mode fs.FileMode, account systemd.Account) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}

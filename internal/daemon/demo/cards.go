@@ -18,7 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/config"
+	"github.com/keyferry/keyferry/internal/daemon/config"
 )
 
 // A software card is a token of SoftHSM, which is a directory. All nodes and the command line share one reader: the directory in
