@@ -78,7 +78,7 @@ test-package: deps-test ## more on the Debian package: a second build is identic
 	KEYFERRY_PACKAGE=1 $(GO) test -count=1 -v -timeout 1h ./internal/dev/packaging
 
 # These packages start no goroutines, so the race detector would only make them slow.
-SEQUENTIAL := internal/console/guides internal/api/openapi internal/reconcile/model syncpkg pubkey internal/backups/catalog internal/certs internal/keyfile internal/daemon/preflight internal/daemon/configure
+SEQUENTIAL := internal/console/guides internal/api/openapi internal/keys/reconcile/model syncpkg pubkey internal/backups/catalog internal/keys/certs internal/keys/keyfile internal/daemon/preflight internal/daemon/configure
 test-sequential:
 	$(GO_TEST) $(SEQUENTIAL:%=./%)
 
@@ -148,7 +148,7 @@ soak: deps-test search search-fixes ## these two, and faults at random: historie
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestOnlyWhatIsNamed$$' -timeout 50h ./hsm
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -timeout 50h ./node
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHierarchies$$' -timeout 50h ./node/issuing
-	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/reconcile/model ./internal/backups/catalog
+	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/keys/reconcile/model ./internal/backups/catalog
 	KEYFERRY_HISTORIES=3000 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSourceIsCurrent$$' -v -timeout 50h ./webconf/situation
 	KEYFERRY_SOAK=1 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestRandomFaults$$' -timeout 50h ./internal/notify
 	KEYFERRY_SOAK=1 $(GO) test -run '^TestPulledOutAtEachCommand$$' -count=1 ./internal/cards/cardworker

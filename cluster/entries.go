@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
 // Nodes compute the entries of their keys with package reconcile. The state machine only gives each change the index of its report,

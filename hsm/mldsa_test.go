@@ -13,7 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/keyfile"
+	"github.com/keyferry/keyferry/internal/keys/keyfile"
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/miekg/pkcs11"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/pubkey"
 	"github.com/keyferry/keyferry/webconf/words"

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	"github.com/keyferry/keyferry/internal/console/keylist"
-	"github.com/keyferry/keyferry/internal/p11uri"
+	"github.com/keyferry/keyferry/internal/keys/p11uri"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/keysync"

@@ -18,7 +18,7 @@ import (
 	"syscall"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
 // Files are the paths of a certificate and its key. The zero value means that there is none.

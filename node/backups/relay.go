@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/rewrap"
+	"github.com/keyferry/keyferry/internal/keys/rewrap"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/internal/p11uri"
+	"github.com/keyferry/keyferry/internal/keys/p11uri"
 
 	"github.com/keyferry/keyferry/cluster"
 	"golang.org/x/sys/unix"

@@ -9,7 +9,7 @@ import (
 	"unique"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/keytable"
+	"github.com/keyferry/keyferry/internal/keys/keycache"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -23,8 +23,8 @@ type stocked struct {
 	unidentified bool                  // on one of them
 }
 
-func newStock() *keytable.Table[stocked] {
-	return &keytable.Table[stocked]{
+func newStock() *keycache.Table[stocked] {
+	return &keycache.Table[stocked]{
 		Add: func(s *stocked, node string, h cluster.Held) {
 			if len(s.Holders) == 0 || s.obstacle != "" { // as obstacleOf
 				s.obstacle = h.Obstacle

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
 // A node that has a key can still be behind: it lacks certificates, or names that were changed on another node.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/keytable"
+	"github.com/keyferry/keyferry/internal/keys/keycache"
 )
 
 // A census is which nodes hold which keys of a slot. To make one costs as much as there are keys on all nodes, so the
@@ -53,7 +53,7 @@ func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
 	c.called = nil
 	fresh := make(map[string]*counting, len(changed))
 	for _, node := range c.nodes {
-		for fp, h := range keytable.Among(c.counted[node], changed) {
+		for fp, h := range keycache.Among(c.counted[node], changed) {
 			n := fresh[fp]
 			if n == nil {
 				n = &counting{first: likenessOf(h)}
@@ -79,7 +79,7 @@ func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
 // count takes the keys of one node, and tells which have changed.
 func (c *Census) count(node string, now map[string]cluster.Held, changed map[string]struct{}) {
 	was := c.counted[node]
-	if keytable.Shared(was, now) {
+	if keycache.Shared(was, now) {
 		return
 	}
 	for fp, h := range now {

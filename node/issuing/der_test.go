@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The tests in this package write and read DER without internal/certs, so that they do not share its mistakes.
+// The tests in this package write and read DER without internal/keys/certs, so that they do not share its mistakes.
 
 const (
 	tagBoolean, tagInteger, tagBits, tagOctets, tagNull, tagOID = 1, 2, 3, 4, 5, 6

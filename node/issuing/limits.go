@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/node/acts"
 )
 

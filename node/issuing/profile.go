@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
 // What a certificate is for.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/entries"
-	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/internal/keys/entries"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
 // An issuer is copied with a key also if the key's certificate spells its name differently, or has that name itself.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/entries"
-	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/internal/keys/entries"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/inventory"
 	"github.com/keyferry/keyferry/node/keyforms"

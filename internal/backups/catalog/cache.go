@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/keytable"
+	"github.com/keyferry/keyferry/internal/keys/keycache"
 )
 
 // A Cache judges the keys of one state after another, and reads only the copies that have changed. The zero Cache is ready to use.
 // It is not safe for concurrent use, but its results are.
 type Cache struct {
-	tables map[string]*keytable.Table[subject] // by slot
+	tables map[string]*keycache.Table[subject] // by slot
 	state  *cluster.State
 	keys   []Key
 }
@@ -25,7 +25,7 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 	if c.state = s; old != nil && sameInputs(s, old) {
 		return c.keys
 	}
-	tables, keys := map[string]*keytable.Table[subject]{}, slices.Grow([]Key(nil), len(c.keys)+len(c.keys)/100)
+	tables, keys := map[string]*keycache.Table[subject]{}, slices.Grow([]Key(nil), len(c.keys)+len(c.keys)/100)
 	for _, slot := range slices.Sorted(maps.Keys(s.Keys)) {
 		if tables[slot] = c.tables[slot]; tables[slot] == nil {
 			tables[slot] = newTable()
@@ -38,8 +38,8 @@ func (c *Cache) OfKeys(s *cluster.State) []Key {
 
 // sameInputs reports whether two states share all that the verdicts on keys depend on.
 func sameInputs(a, b *cluster.State) bool {
-	return a == b || keytable.Shared(a.Keys, b.Keys) && keytable.Shared(a.Backup.Keys, b.Backup.Keys) && keytable.Shared(a.Nodes, b.Nodes) &&
-		keytable.Shared(a.Slots, b.Slots) && keytable.Shared(a.Accepted, b.Accepted) && keytable.Shared(a.Destroyed, b.Destroyed) &&
+	return a == b || keycache.Shared(a.Keys, b.Keys) && keycache.Shared(a.Backup.Keys, b.Backup.Keys) && keycache.Shared(a.Nodes, b.Nodes) &&
+		keycache.Shared(a.Slots, b.Slots) && keycache.Shared(a.Accepted, b.Accepted) && keycache.Shared(a.Destroyed, b.Destroyed) &&
 		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set)
 }
 
@@ -60,8 +60,8 @@ type form struct {
 	since       time.Time
 }
 
-func newTable() *keytable.Table[subject] {
-	return &keytable.Table[subject]{Add: (*subject).add, Finish: (*subject).finish, Compare: func(a, b *subject) int {
+func newTable() *keycache.Table[subject] {
+	return &keycache.Table[subject]{Add: (*subject).add, Finish: (*subject).finish, Compare: func(a, b *subject) int {
 		return cmp.Or(strings.Compare(a.label, b.label), strings.Compare(a.fingerprint, b.fingerprint))
 	}}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/reconcile"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
 func namesOf(h cluster.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"label", h.Label}} }

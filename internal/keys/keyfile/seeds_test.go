@@ -11,7 +11,7 @@ import (
 // TestMLDSAFiles reads each form in which OpenSSL writes such keys.
 func TestMLDSAFiles(t *testing.T) {
 	t.Parallel()
-	d := desk{t, "../../testdata/mldsa"}
+	d := desk{t, "../../../testdata/mldsa"}
 	der := func(name string) []byte {
 		block, _ := pem.Decode(d.bytes("ML-DSA-44." + name + ".key"))
 		return block.Bytes

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/certs"
+	"github.com/keyferry/keyferry/internal/keys/certs"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
 // TestMLDSA reads the chain and the requests that OpenSSL wrote, and renews each certificate with a software key.
 func TestMLDSA(t *testing.T) {
 	read := func(name string) []byte {
-		text, err := os.ReadFile("../../testdata/mldsa/" + name)
+		text, err := os.ReadFile("../../../testdata/mldsa/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}
