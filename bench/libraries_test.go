@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/daemon/demo"
-	"github.com/keyferry/keyferry/internal/remote/agent"
+	"github.com/keyferry/keyferry/internal/p11client/agent"
 	requests "github.com/keyferry/keyferry/node/signing"
 	"github.com/miekg/pkcs11"
 )

@@ -248,7 +248,7 @@ func begunActs(t *testing.T) []string {
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatal(err)
 	}
-	objects, _ := filepath.Glob("../internal/remote/objects/*.go") // the pattern is valid
+	objects, _ := filepath.Glob("../internal/p11client/objects/*.go") // the pattern is valid
 	files = append(slices.Concat(files, parts, objects), "../internal/cards/cards.go")
 	var source strings.Builder
 	for _, f := range files {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/signing"
 )
@@ -23,7 +23,7 @@ func TestClientAddress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code, err := remote.ParseEnrollmentCode(added.EnrollmentCode); err != nil || code.Address != address {
+	if code, err := p11client.ParseEnrollmentCode(added.EnrollmentCode); err != nil || code.Address != address {
 		t.Errorf("the code leads to %q: %v", code.Address, err)
 	}
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/remotetest"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pubkey"
@@ -32,7 +32,7 @@ const objectSlot = "programs"
 // A pkcs11Program is a client that sends its requests to one node.
 type pkcs11Program struct {
 	*testing.T
-	client *remotetest.Client
+	client *p11clienttest.Client
 	m      *Member
 }
 
@@ -41,7 +41,7 @@ func newPKCS11Program(t *testing.T, members []*Member, terms cluster.SigningClie
 	if terms.Slot = objectSlot; terms.Rights == nil {
 		terms.Rights = []string{"sign", "create", "certificates", "rename", "delete"}
 	}
-	p := pkcs11Program{t, remotetest.Enroll(t, members[0].Cluster, members[0].Remote, terms), members[0]}
+	p := pkcs11Program{t, p11clienttest.Enroll(t, members[0].Cluster, members[0].Remote, terms), members[0]}
 	nodetest.CatchUp(t, members[0], members[1:]...)
 	return p
 }
@@ -50,67 +50,67 @@ func (p pkcs11Program) on(m *Member) pkcs11Program    { p.m = m; return p }
 func (p pkcs11Program) in(t *testing.T) pkcs11Program { p.T = t; return p }
 
 // request repeats a request while the node is busy, as the agent does.
-func request[Q, R any](p pkcs11Program, op remote.Op[Q, R], q Q) (R, error) {
+func request[Q, R any](p pkcs11Program, op p11client.Op[Q, R], q Q) (R, error) {
 	conn := p.client.Conn(p, p.m.Remote)
 	defer conn.Close()
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		r, err := op.Call(conn, p.client.Proof, q)
-		if remote.CodeOf(err) != remote.Busy || time.Since(began) > time.Minute {
+		if p11client.CodeOf(err) != p11client.Busy || time.Since(began) > time.Minute {
 			return r, err
 		}
 	}
 }
 
-func granted[Q any](p pkcs11Program, op remote.Op[Q, remote.Changed], q Q) []remote.Object {
+func granted[Q any](p pkcs11Program, op p11client.Op[Q, p11client.Changed], q Q) []p11client.Object {
 	p.Helper()
 	r, err := request(p, op, q)
 	if err != nil {
-		p.Fatalf("%s: %s: %v", op.Name, remote.CodeOf(err), err)
+		p.Fatalf("%s: %s: %v", op.Name, p11client.CodeOf(err), err)
 	}
 	return r.Objects
 }
 
-func denied[Q, R any](p pkcs11Program, want remote.Code, words string, op remote.Op[Q, R], q Q) {
+func denied[Q, R any](p pkcs11Program, want p11client.Code, words string, op p11client.Op[Q, R], q Q) {
 	p.Helper()
-	if _, err := request(p, op, q); remote.CodeOf(err) != want || !strings.Contains(err.Error(), words) {
-		p.Errorf("%s: got %s (%v), want %s with %q", op.Name, remote.CodeOf(err), err, want, words)
+	if _, err := request(p, op, q); p11client.CodeOf(err) != want || !strings.Contains(err.Error(), words) {
+		p.Errorf("%s: got %s (%v), want %s with %q", op.Name, p11client.CodeOf(err), err, want, words)
 	}
 }
 
-func p256(label, id string) remote.Generate {
-	return remote.Generate{Type: "EC", Curve: "P-256", Usage: remote.UseSign, Label: label, ID: []byte(id)}
+func p256(label, id string) p11client.Generate {
+	return p11client.Generate{Type: "EC", Curve: "P-256", Usage: p11client.UseSign, Label: label, ID: []byte(id)}
 }
 
-func (p pkcs11Program) create(label string) remote.Object {
+func (p pkcs11Program) create(label string) p11client.Object {
 	p.Helper()
-	return granted(p, remote.OpGenerate, p256(label, label))[0]
+	return granted(p, p11client.OpGenerate, p256(label, label))[0]
 }
 
-func storing(der []byte, label, id string) remote.Store {
-	return remote.Store{Object: remote.Object{Class: remote.Certificate, Label: label, ID: []byte(id), Value: der}}
+func storing(der []byte, label, id string) p11client.Store {
+	return p11client.Store{Object: p11client.Object{Class: p11client.Certificate, Label: label, ID: []byte(id), Value: der}}
 }
 
-func renaming(o remote.Object, label, id string) remote.Rename {
-	return remote.Rename{Class: o.Class, Ref: o.Ref, Label: label, ID: []byte(id)}
+func renaming(o p11client.Object, label, id string) p11client.Rename {
+	return p11client.Rename{Class: o.Class, Ref: o.Ref, Label: label, ID: []byte(id)}
 }
 
-func destroying(o remote.Object) remote.Destroy {
-	return remote.Destroy{Class: o.Class, Ref: o.Ref, Temporary: o.Temporary}
+func destroying(o p11client.Object) p11client.Destroy {
+	return p11client.Destroy{Class: o.Class, Ref: o.Ref, Temporary: o.Temporary}
 }
 
-func (p pkcs11Program) list() remote.Listing {
+func (p pkcs11Program) list() p11client.Listing {
 	p.Helper()
 	conn := p.client.Conn(p, p.m.Remote)
 	defer conn.Close()
-	l, err := remote.OpList.Call(conn, nil, remote.List{})
-	if err != nil && remote.CodeOf(err) != remote.Busy {
+	l, err := p11client.OpList.Call(conn, nil, p11client.List{})
+	if err != nil && p11client.CodeOf(err) != p11client.Busy {
 		p.Fatal(err)
 	}
 	return l
 }
 
 // withID describes the objects of a listing that have an ID.
-func withID(l remote.Listing, id string) string {
+func withID(l p11client.Listing, id string) string {
 	var found []string
 	for _, o := range l.Objects {
 		if string(o.ID) == id {
@@ -124,7 +124,7 @@ func withID(l remote.Listing, id string) string {
 func (p pkcs11Program) finds(members []*Member, id, want string) {
 	p.Helper()
 	for _, m := range members {
-		var l remote.Listing
+		var l p11client.Listing
 		nodetest.Eventually(p, m.Name()+" has a complete listing", func() bool { l = p.on(m).list(); return l.Complete })
 		if got := withID(l, id); got != want {
 			p.Errorf("%s shows %q under the ID %q, want %q", m.Name(), got, id, want)
@@ -132,10 +132,10 @@ func (p pkcs11Program) finds(members []*Member, id, want string) {
 	}
 }
 
-func (p pkcs11Program) signs(key remote.Object) {
+func (p pkcs11Program) signs(key p11client.Object) {
 	p.Helper()
 	digest := sha256.Sum256([]byte("message"))
-	s, err := request(p, remote.OpSign, remote.Sign{Key: key.Ref, Scheme: remote.ECDSA, Data: digest[:]})
+	s, err := request(p, p11client.OpSign, p11client.Sign{Key: key.Ref, Scheme: p11client.ECDSA, Data: digest[:]})
 	public, _ := pubkey.Parse(key.Value)
 	if err != nil || !public.VerifyDigest(digest[:], s.Bytes) {
 		p.Errorf("no valid signature: %v", err)
@@ -172,7 +172,7 @@ func tokenObjects(t *testing.T, m *Member) hsm.Objects {
 }
 
 // holding counts the tokens that have a key.
-func holding(t *testing.T, members []*Member, key remote.Object) (n int) {
+func holding(t *testing.T, members []*Member, key p11client.Object) (n int) {
 	for _, m := range members {
 		if slices.ContainsFunc(tokenObjects(t, m).Keys, func(k hsm.Key) bool { return bytes.Equal(k.Public, key.Value) }) {
 			n++
@@ -202,15 +202,15 @@ func TestClientObjects(t *testing.T) {
 
 	t.Run("EJBCA", func(t *testing.T) {
 		p := all.in(t)
-		key := granted(p, remote.OpGenerate, p256("", ""))[0]
+		key := granted(p, p11client.OpGenerate, p256("", ""))[0]
 		if n := holding(t, members, key); n < 2 {
 			t.Errorf("the key is on %d tokens", n)
 		}
 		p.finds(members, string(key.ID), "private: public:")
 		p.signs(key)
-		granted(p, remote.OpRename, renaming(key, "", "signKey"))
+		granted(p, p11client.OpRename, renaming(key, "", "signKey"))
 		p.finds(members, "signKey", "private: public:")
-		granted(p, remote.OpStore, storing(certificateFor(t, key.Value, "dummy", "dummy", false), "signKey", "signKey"))
+		granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "dummy", "dummy", false), "signKey", "signKey"))
 		p.finds(members, "signKey", "private: public: certificate:signKey")
 		p.on(members[2]).signs(key)
 		if !slices.ContainsFunc(members[0].State().Audit, func(e cluster.Entry) bool { return e.Act == "key.rename" && e.Actor.String() == "client/all" }) {
@@ -223,54 +223,54 @@ func TestClientObjects(t *testing.T) {
 		session := p256("", "")
 		session.Temporary = true
 		before := p.list().Version
-		temporary := granted(p, remote.OpGenerate, session)[0]
+		temporary := granted(p, p11client.OpGenerate, session)[0]
 		p.signs(temporary)
-		denied(other, remote.NoKey, "", remote.OpSign, remote.Sign{Key: temporary.Ref, Scheme: remote.ECDSA, Data: make([]byte, 32)})
-		denied(other, remote.NoKey, "no session key", remote.OpKeep, remote.Keep{Key: temporary.Ref, ID: []byte("stolen")})
+		denied(other, p11client.NoKey, "", p11client.OpSign, p11client.Sign{Key: temporary.Ref, Scheme: p11client.ECDSA, Data: make([]byte, 32)})
+		denied(other, p11client.NoKey, "no session key", p11client.OpKeep, p11client.Keep{Key: temporary.Ref, ID: []byte("stolen")})
 		if err := p.m.Keys.Look(t.Context(), objectSlot); err != nil {
 			t.Fatal(err)
 		}
 		if _, known := p.m.State().Keys[objectSlot]["node1"].Keys[temporary.Ref]; known || p.list().Version != before {
 			t.Error("a temporary key is listed")
 		}
-		key := granted(p, remote.OpKeep, remote.Keep{Key: temporary.Ref, ID: []byte("web")})[0]
-		granted(p, remote.OpDestroy, destroying(temporary))
+		key := granted(p, p11client.OpKeep, p11client.Keep{Key: temporary.Ref, ID: []byte("web")})[0]
+		granted(p, p11client.OpDestroy, destroying(temporary))
 		leaf, issuer := certificateFor(t, key.Value, "web", "Issuer", false), certificateFor(t, nil, "Issuer", "Issuer", true)
-		chain := append(granted(p, remote.OpStore, storing(leaf, "web", "web")), granted(p, remote.OpStore, storing(issuer, "", "CN=Issuer"))...)
+		chain := append(granted(p, p11client.OpStore, storing(leaf, "web", "web")), granted(p, p11client.OpStore, storing(issuer, "", "CN=Issuer"))...)
 		p.finds(members, "web", "private: public: certificate:web")
 		p.finds(members, "CN=Issuer", "certificate:")
 
 		// -changealias removes the chain, stores it under the next ID, and renames the key last.
-		granted(p, remote.OpDestroy, destroying(chain[0]))
-		granted(p, remote.OpDestroy, destroying(chain[1]))
+		granted(p, p11client.OpDestroy, destroying(chain[0]))
+		granted(p, p11client.OpDestroy, destroying(chain[1]))
 		p.finds(members, "web", "private: public:")
 		p.finds(members, "CN=Issuer", "")
-		granted(p, remote.OpStore, storing(leaf, "www", "www"))
-		granted(p, remote.OpStore, storing(issuer, "", "CN=Issuer"))
-		granted(p, remote.OpRename, renaming(key, "", "www"))
+		granted(p, p11client.OpStore, storing(leaf, "www", "www"))
+		granted(p, p11client.OpStore, storing(issuer, "", "CN=Issuer"))
+		granted(p, p11client.OpRename, renaming(key, "", "www"))
 		p.finds(members, "www", "private: public: certificate:www")
-		granted(p, remote.OpRename, renaming(chain[0], "alias", "www"))
+		granted(p, p11client.OpRename, renaming(chain[0], "alias", "www"))
 		p.finds(members, "www", "private: public: certificate:alias")
 
 		public := key
-		public.Class = remote.PublicKey
-		for _, o := range []remote.Object{public, key, public, chain[0], chain[1]} {
-			granted(p, remote.OpDestroy, destroying(o))
+		public.Class = p11client.PublicKey
+		for _, o := range []p11client.Object{public, key, public, chain[0], chain[1]} {
+			granted(p, p11client.OpDestroy, destroying(o))
 		}
 		p.finds(members, "www", "")
 		p.finds(members, "CN=Issuer", "")
 		nodetest.Eventually(t, "no token has the key", func() bool { return holding(t, members, key) == 0 })
 
-		unused := granted(p, remote.OpGenerate, session)[0]
-		granted(p, remote.OpDestroy, destroying(unused))
+		unused := granted(p, p11client.OpGenerate, session)[0]
+		granted(p, p11client.OpDestroy, destroying(unused))
 		nodetest.Eventually(t, "the temporary key is gone", func() bool { return holding(t, members, unused) == 0 })
 	})
 
 	t.Run("the node builds the template, and a request counts once", func(t *testing.T) {
 		p, q := all.in(t), p256("once", "")
-		q.Request, q.Usage, q.PublicLabel = remote.RequestID{1}, 0xff, "its public key"
-		key := granted(p, remote.OpGenerate, q)[0]
-		if again := granted(p, remote.OpGenerate, q)[0]; again.Ref != key.Ref {
+		q.Request, q.Usage, q.PublicLabel = p11client.RequestID{1}, 0xff, "its public key"
+		key := granted(p, p11client.OpGenerate, q)[0]
+		if again := granted(p, p11client.OpGenerate, q)[0]; again.Ref != key.Ref {
 			t.Error("the repeated request has created another key")
 		}
 		k := keyforms.ByFingerprint(tokenObjects(t, p.m), []string{key.Ref})[key.Ref]
@@ -278,9 +278,9 @@ func TestClientObjects(t *testing.T) {
 			t.Errorf("the key is %+v", k)
 		}
 		p.finds(members, string(key.ID), "private:once public:its public key")
-		granted(p, remote.OpStore, remote.Store{Object: remote.Object{Class: remote.PublicKey, Label: "stored", Value: key.Value}})
+		granted(p, p11client.OpStore, p11client.Store{Object: p11client.Object{Class: p11client.PublicKey, Label: "stored", Value: key.Value}})
 		p.finds(members, string(key.ID), "private:once public:stored")
-		if l, err := request(p, remote.OpList, remote.List{Known: p.on(members[1]).list().Version}); err != nil || len(l.Objects) > 0 {
+		if l, err := request(p, p11client.OpList, p11client.List{Known: p.on(members[1]).list().Version}); err != nil || len(l.Objects) > 0 {
 			t.Errorf("a known listing has %d objects: %v", len(l.Objects), err)
 		}
 	})
@@ -290,9 +290,9 @@ func TestClientObjects(t *testing.T) {
 		var racing sync.WaitGroup
 		for _, m := range members {
 			racing.Go(func() {
-				if _, err := request(all.in(t).on(m), remote.OpGenerate, p256("raced", "")); err == nil {
+				if _, err := request(all.in(t).on(m), p11client.OpGenerate, p256("raced", "")); err == nil {
 					created.Add(1)
-				} else if remote.CodeOf(err) != remote.Conflict {
+				} else if p11client.CodeOf(err) != p11client.Conflict {
 					t.Error(err)
 				}
 			})
@@ -305,8 +305,8 @@ func TestClientObjects(t *testing.T) {
 	t.Run("guards", func(t *testing.T) {
 		p := all.in(t)
 		root, server := p.create("root"), p.create("server")
-		authority := granted(p, remote.OpStore, storing(certificateFor(t, root.Value, "Root", "Root", true), "root", "root"))[0]
-		granted(p, remote.OpStore, storing(certificateFor(t, server.Value, "server", "Root", false), "server", "server"))
+		authority := granted(p, p11client.OpStore, storing(certificateFor(t, root.Value, "Root", "Root", true), "root", "root"))[0]
+		granted(p, p11client.OpStore, storing(certificateFor(t, server.Value, "server", "Root", false), "server", "server"))
 		newKey(t, p.m, objectSlot, hsm.KeySpec{Type: "AES", Bits: 128, Label: "secret", ID: []byte("secret"), Extractable: true})
 		tls := newPKCS11Program(t, members, cluster.SigningClient{Name: "tls", Uses: []string{cluster.UseOther}})
 		named := newPKCS11Program(t, members, cluster.SigningClient{Name: "named", Keys: []string{"server", "spare", "root"}, Uses: []string{cluster.UseOther}})
@@ -318,55 +318,55 @@ func TestClientObjects(t *testing.T) {
 			t.Errorf("a client with one key and its chain sees %d objects", len(l.Objects))
 		}
 		for _, k := range tokenObjects(t, p.m).Keys {
-			if own := (remote.Object{Class: remote.PrivateKey, Ref: keyforms.Fingerprint(k)}); identity.IsOwn(k.ID) {
+			if own := (p11client.Object{Class: p11client.PrivateKey, Ref: keyforms.Fingerprint(k)}); identity.IsOwn(k.ID) {
 				p.finds(members[:1], string(k.ID), "")
-				denied(p, remote.NoKey, "", remote.OpRename, renaming(own, "mine", "mine"))
-				denied(p, remote.NoKey, "", remote.OpDestroy, destroying(own))
-				denied(p, remote.NoKey, "", remote.OpKeep, remote.Keep{Key: own.Ref, Label: "mine"})
+				denied(p, p11client.NoKey, "", p11client.OpRename, renaming(own, "mine", "mine"))
+				denied(p, p11client.NoKey, "", p11client.OpDestroy, destroying(own))
+				denied(p, p11client.NoKey, "", p11client.OpKeep, p11client.Keep{Key: own.Ref, Label: "mine"})
 			}
 		}
 		foreign := certificateFor(t, nil, "foreign", "foreign", false)
-		denied(p, remote.Invalid, "reserved", remote.OpGenerate, p256("", identity.TransportID))
-		denied(p, remote.Invalid, "reserved", remote.OpRename, renaming(server, "keyferry:x", "server"))
-		denied(p, remote.Invalid, "reserved", remote.OpStore, storing(foreign, "", "keyferry:x"))
-		denied(p, remote.Invalid, "at most", remote.OpGenerate, p256(strings.Repeat("x", 256), ""))
-		denied(p, remote.Invalid, "at most", remote.OpStore, storing(make([]byte, 17<<10), "", ""))
-		denied(p, remote.Invalid, "not an X.509", remote.OpStore, storing([]byte{0x30, 0}, "", ""))
-		denied(p, remote.Invalid, "only certificates", remote.OpStore, remote.Store{Object: remote.Object{Class: remote.PrivateKey, Value: server.Value}})
-		denied(p, remote.Unsupported, "RSA 512", remote.OpGenerate, remote.Generate{Type: "RSA", Bits: 512})
+		denied(p, p11client.Invalid, "reserved", p11client.OpGenerate, p256("", identity.TransportID))
+		denied(p, p11client.Invalid, "reserved", p11client.OpRename, renaming(server, "keyferry:x", "server"))
+		denied(p, p11client.Invalid, "reserved", p11client.OpStore, storing(foreign, "", "keyferry:x"))
+		denied(p, p11client.Invalid, "at most", p11client.OpGenerate, p256(strings.Repeat("x", 256), ""))
+		denied(p, p11client.Invalid, "at most", p11client.OpStore, storing(make([]byte, 17<<10), "", ""))
+		denied(p, p11client.Invalid, "not an X.509", p11client.OpStore, storing([]byte{0x30, 0}, "", ""))
+		denied(p, p11client.Invalid, "only certificates", p11client.OpStore, p11client.Store{Object: p11client.Object{Class: p11client.PrivateKey, Value: server.Value}})
+		denied(p, p11client.Unsupported, "RSA 512", p11client.OpGenerate, p11client.Generate{Type: "RSA", Bits: 512})
 
-		denied(signer, remote.RightDenied, "create", remote.OpGenerate, p256("next", ""))
-		denied(signer, remote.RightDenied, "rename", remote.OpRename, renaming(server, "next", "server"))
-		denied(signer, remote.RightDenied, "certificates", remote.OpStore, storing(foreign, "", ""))
-		denied(signer, remote.RightDenied, "delete", remote.OpDestroy, destroying(server))
+		denied(signer, p11client.RightDenied, "create", p11client.OpGenerate, p256("next", ""))
+		denied(signer, p11client.RightDenied, "rename", p11client.OpRename, renaming(server, "next", "server"))
+		denied(signer, p11client.RightDenied, "certificates", p11client.OpStore, storing(foreign, "", ""))
+		denied(signer, p11client.RightDenied, "delete", p11client.OpDestroy, destroying(server))
 		stranger := p
-		stranger.client = &remotetest.Client{Certificate: p.client.Certificate}
-		denied(stranger, remote.WrongPIN, "", remote.OpDestroy, destroying(server))
+		stranger.client = &p11clienttest.Client{Certificate: p.client.Certificate}
+		denied(stranger, p11client.WrongPIN, "", p11client.OpDestroy, destroying(server))
 
-		denied(p, remote.Conflict, "another key", remote.OpGenerate, p256("server", ""))
-		denied(p, remote.Conflict, "another key", remote.OpGenerate, p256("", "secret"))
-		denied(p, remote.Conflict, "another key", remote.OpGenerate, p256(fmt.Sprintf("%x", "root"), ""))
-		denied(named, remote.Conflict, "another key", remote.OpGenerate, p256("root", ""))
-		denied(named, remote.KeyDenied, "limited to named keys", remote.OpGenerate, p256("", ""))
-		denied(named, remote.KeyDenied, "would lose", remote.OpRename, renaming(server, "lost", "server"))
+		denied(p, p11client.Conflict, "another key", p11client.OpGenerate, p256("server", ""))
+		denied(p, p11client.Conflict, "another key", p11client.OpGenerate, p256("", "secret"))
+		denied(p, p11client.Conflict, "another key", p11client.OpGenerate, p256(fmt.Sprintf("%x", "root"), ""))
+		denied(named, p11client.Conflict, "another key", p11client.OpGenerate, p256("root", ""))
+		denied(named, p11client.KeyDenied, "limited to named keys", p11client.OpGenerate, p256("", ""))
+		denied(named, p11client.KeyDenied, "would lose", p11client.OpRename, renaming(server, "lost", "server"))
 		spare := named.create("spare")
 		named.signs(spare)
-		denied(p, remote.KeyDenied, "another client", remote.OpRename, renaming(spare, "next", "spare"))
-		nameless := granted(p, remote.OpGenerate, p256("", "nameless"))[0]
-		denied(p, remote.KeyDenied, "another client", remote.OpStore, storing(certificateFor(t, nameless.Value, "n", "n", false), "next", "nameless"))
+		denied(p, p11client.KeyDenied, "another client", p11client.OpRename, renaming(spare, "next", "spare"))
+		nameless := granted(p, p11client.OpGenerate, p256("", "nameless"))[0]
+		denied(p, p11client.KeyDenied, "another client", p11client.OpStore, storing(certificateFor(t, nameless.Value, "n", "n", false), "next", "nameless"))
 
 		demoted := certificateFor(t, root.Value, "Root", "Root", false)
-		denied(tls, remote.KeyDenied, "", remote.OpRename, renaming(root, "mine", "mine"))
-		denied(tls, remote.KeyDenied, "", remote.OpDestroy, destroying(root))
-		denied(tls, remote.KeyDenied, "", remote.OpDestroy, destroying(authority))
-		denied(tls, remote.KeyDenied, "", remote.OpStore, storing(demoted, "", "elsewhere"))
-		denied(tls, remote.KeyDenied, "", remote.OpStore, storing(foreign, "", "root"))
-		denied(tls, remote.UseDenied, "may not use such keys", remote.OpStore, storing(certificateFor(t, server.Value, "server", "Root", true), "", "server"))
-		granted(p, remote.OpDestroy, destroying(authority))
-		denied(p, remote.UseDenied, "would change", remote.OpStore, storing(demoted, "root", "root"))
-		denied(p, remote.UseDenied, "would change", remote.OpStore, storing(foreign, "", "root"))
-		granted(p, remote.OpStore, storing(foreign, "", "waiting"))
-		denied(p, remote.UseDenied, "would change", remote.OpRename, renaming(root, "root", "waiting"))
+		denied(tls, p11client.KeyDenied, "", p11client.OpRename, renaming(root, "mine", "mine"))
+		denied(tls, p11client.KeyDenied, "", p11client.OpDestroy, destroying(root))
+		denied(tls, p11client.KeyDenied, "", p11client.OpDestroy, destroying(authority))
+		denied(tls, p11client.KeyDenied, "", p11client.OpStore, storing(demoted, "", "elsewhere"))
+		denied(tls, p11client.KeyDenied, "", p11client.OpStore, storing(foreign, "", "root"))
+		denied(tls, p11client.UseDenied, "may not use such keys", p11client.OpStore, storing(certificateFor(t, server.Value, "server", "Root", true), "", "server"))
+		granted(p, p11client.OpDestroy, destroying(authority))
+		denied(p, p11client.UseDenied, "would change", p11client.OpStore, storing(demoted, "root", "root"))
+		denied(p, p11client.UseDenied, "would change", p11client.OpStore, storing(foreign, "", "root"))
+		granted(p, p11client.OpStore, storing(foreign, "", "waiting"))
+		denied(p, p11client.UseDenied, "would change", p11client.OpRename, renaming(root, "root", "waiting"))
 		tls.finds(members, "root", "")
 		p.finds(members, "root", "private:root public:root")
 	})
@@ -377,12 +377,12 @@ func TestClientObjects(t *testing.T) {
 		p.finds(members, "none", "")
 		policy(t, cluster.SyncPolicy{Mode: cluster.ByHand, Ready: 1})
 		defer policy(t, automatic)
-		denied(p, remote.RightDenied, "create-single", remote.OpGenerate, p256("alone", ""))
+		denied(p, p11client.RightDenied, "create-single", p11client.OpGenerate, p256("alone", ""))
 		key := single.create("alone")
 		if n := holding(t, members, key); n != 1 || p.on(members[1]).list().Complete {
 			t.Errorf("the key is on %d tokens, or a node without it has a complete listing", n)
 		}
-		denied(p.on(members[1]), remote.NoKey, "", remote.OpRename, renaming(key, "other", "other"))
+		denied(p.on(members[1]), p11client.NoKey, "", p11client.OpRename, renaming(key, "other", "other"))
 	})
 
 	t.Run("a key that is not copied in time is destroyed", func(t *testing.T) {
@@ -391,7 +391,7 @@ func TestClientObjects(t *testing.T) {
 		stalled.Store(&wait)
 		limit := p.m.objects.CopyLimit
 		p.m.objects.CopyLimit = 500 * time.Millisecond
-		denied(p, remote.Incomplete, "destroyed on all nodes", remote.OpGenerate, p256("late", "late"))
+		denied(p, p11client.Incomplete, "destroyed on all nodes", p11client.OpGenerate, p256("late", "late"))
 		p.m.objects.CopyLimit = limit
 		close(wait)
 		p.finds(members, "late", "")
@@ -402,20 +402,20 @@ func TestClientObjects(t *testing.T) {
 	t.Run("a closed slot", func(t *testing.T) {
 		p, closed := all.in(t), members[2]
 		key := p.create("kept")
-		old := granted(p, remote.OpStore, storing(certificateFor(t, key.Value, "kept", "kept", false), "kept", "kept"))[0]
+		old := granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "kept", "kept", false), "kept", "kept"))[0]
 		p.finds(members, "kept", "private:kept public:kept certificate:kept")
 		if err := closed.Slots.Deactivate(t.Context(), console, objectSlot); err != nil {
 			t.Fatal(err)
 		}
-		denied(p.on(closed), remote.SlotClosed, "", remote.OpList, remote.List{})
-		denied(p.on(closed), remote.SlotClosed, "", remote.OpGenerate, p256("closed", ""))
+		denied(p.on(closed), p11client.SlotClosed, "", p11client.OpList, p11client.List{})
+		denied(p.on(closed), p11client.SlotClosed, "", p11client.OpGenerate, p256("closed", ""))
 		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != cluster.Active })
 		policy(t, cluster.SyncPolicy{Mode: cluster.Automatic, Ready: 3})
-		denied(p, remote.Unavailable, "closed on node3", remote.OpGenerate, p256("three", ""))
+		denied(p, p11client.Unavailable, "closed on node3", p11client.OpGenerate, p256("three", ""))
 		policy(t, automatic)
-		granted(p, remote.OpDestroy, destroying(old))
-		granted(p, remote.OpRename, renaming(key, "moved", "moved"))
-		granted(p, remote.OpStore, storing(certificateFor(t, nil, "anchor", "anchor", true), "anchor", "anchor"))
+		granted(p, p11client.OpDestroy, destroying(old))
+		granted(p, p11client.OpRename, renaming(key, "moved", "moved"))
+		granted(p, p11client.OpStore, storing(certificateFor(t, nil, "anchor", "anchor", true), "anchor", "anchor"))
 		if err := closed.Slots.Activate(t.Context(), console, objectSlot, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
@@ -428,7 +428,7 @@ func TestClientObjects(t *testing.T) {
 		p := all.in(t)
 		key := p.create("guarded")
 		newDesk(t, p.m).policy("key.destroy")
-		denied(p, remote.UseDenied, "approv", remote.OpDestroy, destroying(key))
+		denied(p, p11client.UseDenied, "approv", p11client.OpDestroy, destroying(key))
 		p.finds(members, "guarded", "private:guarded public:guarded")
 	})
 
@@ -436,7 +436,7 @@ func TestClientObjects(t *testing.T) {
 		p, last := all.in(t), all.in(t).on(members[2])
 		session := p256("", "")
 		session.Temporary = true
-		temporary := granted(last, remote.OpGenerate, session)[0]
+		temporary := granted(last, p11client.OpGenerate, session)[0]
 		members[2].node.Close()
 		nodetest.Eventually(t, "there is a leader", func() bool { return p.list().Complete })
 		key := p.create("meanwhile")
@@ -455,6 +455,6 @@ func TestClientObjects(t *testing.T) {
 		if l := p.list(); l.Complete || withID(l, "meanwhile") == "" {
 			t.Errorf("without a majority, the listing is complete (%v) or lacks a key", l.Complete)
 		}
-		denied(p, remote.Unavailable, "majority", remote.OpRename, renaming(key, "cut off", "cut off"))
+		denied(p, p11client.Unavailable, "majority", p11client.OpRename, renaming(key, "cut off", "cut off"))
 	})
 }

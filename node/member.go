@@ -18,8 +18,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cards"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 	"github.com/keyferry/keyferry/internal/forward"
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/objects"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/objects"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/apps"
@@ -70,7 +70,7 @@ type Member struct {
 	Forward   *forward.Peer
 	Readers   *cardworker.Readers
 	Cards     *cards.Cards
-	Remote    *remote.Mux
+	Remote    *p11client.Mux
 
 	node     *Node
 	replica  *cluster.Cluster // Cluster, with the methods that its interface cannot gain

@@ -1,8 +1,8 @@
 package node
 
 import (
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/objects"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/objects"
 )
 
 // serveClients collects what the parts of a node do for PKCS#11 clients.
@@ -10,7 +10,7 @@ func (m *Member) serveClients() {
 	m.objects = objects.New(m.host, objects.Around{Slots: m.Slots, Keys: m.Keys, Clients: m.Signing, Answers: m.Peers.Answers, CatchUp: m.CatchUp,
 		Changed: m.Apps.KeysChanged})
 	m.Signing.Temporary = m.objects.Temporary
-	m.Remote = new(remote.Mux)
+	m.Remote = new(p11client.Mux)
 	m.Signing.Handle(m.Remote)
 	m.objects.Handle(m.Remote)
 }

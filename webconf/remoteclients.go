@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 // servePKCS11 lets the agents of PKCS#11 clients use the console's port. They name their protocol in the handshake, and always get
@@ -14,9 +14,9 @@ import (
 func (s *Server) servePKCS11(server *http.Server) {
 	console := server.TLSConfig.GetConfigForClient
 	server.TLSConfig.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if slices.Contains(hello.SupportedProtos, remote.Protocol) {
+		if slices.Contains(hello.SupportedProtos, p11client.Protocol) {
 			if m, err := s.node.Member(); err == nil {
-				return remote.ServerTLS(m.Identity.Certificate), nil
+				return p11client.ServerTLS(m.Identity.Certificate), nil
 			}
 		}
 		return console(hello)
@@ -27,7 +27,7 @@ func (s *Server) servePKCS11(server *http.Server) {
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetHTTP2(true)
 	server.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
-		remote.Protocol: func(_ *http.Server, conn *tls.Conn, _ http.Handler) {
+		p11client.Protocol: func(_ *http.Server, conn *tls.Conn, _ http.Handler) {
 			m, err := s.node.Member()
 			if err == nil {
 				err = m.Remote.Serve(ctx, conn, conn.ConnectionState().PeerCertificates[0].Raw)

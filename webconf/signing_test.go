@@ -21,8 +21,8 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/remotetest"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/signing/signclient"
@@ -218,10 +218,10 @@ func enrollClient(t *testing.T, a *appliance, b *browser) {
 	const path = "/signing-clients/ejbca"
 	form := []string{"name", "ejbca", "kind", "pkcs11", "slot", "code", "uses", "other", "days", "1"}
 	b.post("/signing-clients", form...).wants(t, http.StatusUnprocessableEntity, "Select at least one right.")
-	codeOn := func(r reply) remote.EnrollmentCode {
+	codeOn := func(r reply) p11client.EnrollmentCode {
 		t.Helper()
 		r.wants(t, http.StatusOK, "Enrollment code of ejbca", "sudo keyferry-client enroll", "/usr/lib/keyferry/keyferry-pkcs11.so")
-		code, err := remote.ParseEnrollmentCode(regexp.MustCompile(`kfc_\w+`).FindString(r.body))
+		code, err := p11client.ParseEnrollmentCode(regexp.MustCompile(`kfc_\w+`).FindString(r.body))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -230,23 +230,23 @@ func enrollClient(t *testing.T, a *appliance, b *browser) {
 	first := codeOn(b.post("/signing-clients", append(form, "rights", "sign", "rights", "rename")...))
 	b.get(path).wants(t, http.StatusOK, "Waiting for enrollment", "sign and rename keys")
 	b.get(path+"/code").wants(t, http.StatusOK, "An earlier code stops working.")
-	code, machine := codeOn(b.post(path+"/code")), remotetest.NewClient(t)
-	conn, err := remote.Dial(t.Context(), code.Node(), machine.Certificate)
+	code, machine := codeOn(b.post(path+"/code")), p11clienttest.NewClient(t)
+	conn, err := p11client.Dial(t.Context(), code.Node(), machine.Certificate)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := remote.OpEnroll.Call(conn, machine.Proof, remote.Enroll{Secret: first.Secret[:]}); remote.CodeOf(err) != remote.UnknownClient {
+	if _, err := p11client.OpEnroll.Call(conn, machine.Proof, p11client.Enroll{Secret: first.Secret[:]}); p11client.CodeOf(err) != p11client.UnknownClient {
 		t.Errorf("the earlier code: %v", err)
 	}
-	if w, err := remote.OpEnroll.Call(conn, machine.Proof, remote.Enroll{Secret: code.Secret[:], Machine: "ca1.example"}); err != nil || len(w.Nodes) != 2 || !strings.Contains(w.Problem, "closed") {
+	if w, err := p11client.OpEnroll.Call(conn, machine.Proof, p11client.Enroll{Secret: code.Secret[:], Machine: "ca1.example"}); err != nil || len(w.Nodes) != 2 || !strings.Contains(w.Problem, "closed") {
 		t.Fatalf("%+v, %v", w, err)
 	}
 	a.Signing.ReportLast()
 	b.get(path).wants(t, http.StatusOK, "Misses a node", "ca1.example", "from 127.0.0.1")
 	b.post("/signing-clients/nightly/code").wants(t, http.StatusUnprocessableEntity, "is not a PKCS#11 client")
 	b.post("/signing-clients/revoke", "name", "ejbca").wants(t, http.StatusSeeOther)
-	if _, err := remote.OpLogin.Call(conn, machine.Proof, remote.None{}); remote.CodeOf(err) != remote.UnknownClient {
+	if _, err := p11client.OpLogin.Call(conn, machine.Proof, p11client.None{}); p11client.CodeOf(err) != p11client.UnknownClient {
 		t.Errorf("revoked, on an open connection: %v", err)
 	}
 	if strings.Contains(a.log.String(), code.Text()) {

@@ -9,9 +9,9 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/agent"
-	"github.com/keyferry/keyferry/internal/remote/cryptoki"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
 	"github.com/spf13/cobra"
 )
 
@@ -43,7 +43,7 @@ For a web server, name the user of its workers.`,
 				level = slog.LevelDebug
 			}
 			config.Log = slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{Level: level}))
-			config.Token = func(slot remote.Slot) agent.Handler { return cryptoki.New(slot, config.Log).Serve }
+			config.Token = func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, config.Log).Serve }
 			config.Refuse = cryptoki.Refuse
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/agent"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/agent"
 	"github.com/spf13/cobra"
 )
 
@@ -46,7 +46,7 @@ If the command is interrupted, repeat it with the same code.`,
 			if err != nil {
 				return err
 			}
-			code, err := remote.ParseEnrollmentCode(text)
+			code, err := p11client.ParseEnrollmentCode(text)
 			if err != nil {
 				return err
 			}
@@ -68,13 +68,13 @@ If the command is interrupted, repeat it with the same code.`,
 }
 
 type enrolled struct {
-	Client   string         `json:"client"`
-	Cluster  string         `json:"cluster"`
-	Token    string         `json:"token"`
-	Module   string         `json:"module"`
-	PIN      string         `json:"pin,omitempty"`
-	Rights   []remote.Right `json:"rights"`
-	Replaced string         `json:"replaced,omitempty"`
+	Client   string            `json:"client"`
+	Cluster  string            `json:"cluster"`
+	Token    string            `json:"token"`
+	Module   string            `json:"module"`
+	PIN      string            `json:"pin,omitempty"`
+	Rights   []p11client.Right `json:"rights"`
+	Replaced string            `json:"replaced,omitempty"`
 }
 
 func (e enrolled) print(w io.Writer) error {

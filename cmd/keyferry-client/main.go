@@ -13,7 +13,7 @@ import (
 	"regexp"
 	"runtime/debug"
 
-	"github.com/keyferry/keyferry/internal/remote/agent"
+	"github.com/keyferry/keyferry/internal/p11client/agent"
 	"github.com/spf13/cobra"
 )
 

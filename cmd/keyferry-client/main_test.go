@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/agent"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/agent"
 	"github.com/spf13/cobra"
 )
 
@@ -25,7 +25,7 @@ func run(input string, args ...string) (string, error) {
 
 func TestBadInput(t *testing.T) {
 	dir := t.TempDir()
-	code := remote.EnrollmentCode{Address: "node1.invalid:443"}.Text()
+	code := p11client.EnrollmentCode{Address: "node1.invalid:443"}.Text()
 	for _, c := range []struct{ input, args, says string }{
 		{"", "enroll " + code, "not an argument"},
 		{"", code, "unknown command"},

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/keyferry/keyferry/internal/remote/agent"
+	"github.com/keyferry/keyferry/internal/p11client/agent"
 	"github.com/spf13/cobra"
 )
 

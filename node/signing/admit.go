@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 // A Credential is how a program proves which one it is: by its access token, or by a client certificate (DER) whose key it has proved to have
@@ -105,16 +105,16 @@ func (k *known) query(now time.Time) error {
 func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // Handle adds the operations on PKCS#11 clients themselves.
-func (s *Signing) Handle(m *remote.Mux) {
-	remote.OpEnroll.Handle(m, s.enroll)
-	remote.OpRenew.Handle(m, s.renew)
-	remote.OpHello.Handle(m, s.hello)
-	remote.OpLogin.Handle(m, s.login)
+func (s *Signing) Handle(m *p11client.Mux) {
+	p11client.OpEnroll.Handle(m, s.enroll)
+	p11client.OpRenew.Handle(m, s.renew)
+	p11client.OpHello.Handle(m, s.hello)
+	p11client.OpLogin.Handle(m, s.login)
 	s.handleUse(m)
 }
 
 // caller finds the PKCS#11 client with a caller's certificate, if it may send requests now. The result is never nil.
-func (s *Signing) caller(c remote.Caller, now time.Time) (*known, error) {
+func (s *Signing) caller(c p11client.Caller, now time.Time) (*known, error) {
 	if err := s.h.Member(); err != nil {
 		return new(known), fail(503, "not_member", "%s", err)
 	}
@@ -133,32 +133,32 @@ func (s *Signing) caller(c remote.Caller, now time.Time) (*known, error) {
 }
 
 // loggedIn is caller for what needs the PIN. Wrong PINs do not count against the client's limits.
-func (s *Signing) loggedIn(c remote.Caller, now time.Time) (*known, error) {
+func (s *Signing) loggedIn(c p11client.Caller, now time.Time) (*known, error) {
 	k, err := s.caller(c, now)
 	if err != nil || k.hasPIN(c.Proof) {
 		return k, err
 	}
 	k.contact.add(cluster.Contact{Seen: now, WrongPINs: 1, LastWrongPIN: now})
 	k.pins.wrong(now)
-	return k, fail(401, string(remote.WrongPIN), "this is not the PIN of the client %s", k.Name)
+	return k, fail(401, string(p11client.WrongPIN), "this is not the PIN of the client %s", k.Name)
 }
 
-func (k *known) hasPIN(p remote.Proof) bool {
+func (k *known) hasPIN(p p11client.Proof) bool {
 	return subtle.ConstantTimeCompare([]byte(p.Hash()), []byte(k.Machine.PIN)) == 1
 }
 
-func (s *Signing) login(_ context.Context, c remote.Caller, _ remote.None) (remote.None, error) {
+func (s *Signing) login(_ context.Context, c p11client.Caller, _ p11client.None) (p11client.None, error) {
 	now := s.h.Now()
 	k, err := s.loggedIn(c, now)
 	if err == nil {
 		err = k.query(now)
 	}
-	return remote.None{}, s.refusal(k.Name, err)
+	return p11client.None{}, s.refusal(k.Name, err)
 }
 
 // Identify returns the PKCS#11 client with a caller's certificate, for what needs no PIN. It does not count against the client's
 // requests per minute.
-func (s *Signing) Identify(c remote.Caller) (cluster.SigningClient, error) {
+func (s *Signing) Identify(c p11client.Caller) (cluster.SigningClient, error) {
 	now := s.h.Now()
 	k, err := s.caller(c, now)
 	if err == nil {
@@ -168,7 +168,7 @@ func (s *Signing) Identify(c remote.Caller) (cluster.SigningClient, error) {
 }
 
 // Admit returns the PKCS#11 client of a request, if the caller has its PIN and the client has a right.
-func (s *Signing) Admit(c remote.Caller, right remote.Right) (cluster.SigningClient, error) {
+func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (cluster.SigningClient, error) {
 	now := s.h.Now()
 	k, err := s.loggedIn(c, now)
 	if err == nil {
@@ -185,7 +185,7 @@ func needs(c cluster.SigningClient, right string) error {
 	if c.May(right) {
 		return nil
 	}
-	return fail(403, string(remote.RightDenied), "the signing client %s does not have the right %q: a crypto officer can grant it", c.Name, right)
+	return fail(403, string(p11client.RightDenied), "the signing client %s does not have the right %q: a crypto officer can grant it", c.Name, right)
 }
 
 // refusal counts an error for the metrics, and converts it for the agent.
@@ -194,14 +194,14 @@ func (s *Signing) refusal(client string, err error) error {
 		return nil
 	}
 	err = ForAgent(err)
-	s.counts.refused(client, string(remote.CodeOf(err)))
+	s.counts.refused(client, string(p11client.CodeOf(err)))
 	return err
 }
 
 // ForAgent converts an error of this package to one of the client protocol.
 func ForAgent(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
-		return &remote.Error{Code: remote.Code(e.Code), Message: e.Message, Retry: e.Retry}
+		return &p11client.Error{Code: p11client.Code(e.Code), Message: e.Message, Retry: e.Retry}
 	}
 	return err
 }

@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
 // newCode creates an enrollment code that leads to this node, and returns it with its hash.
 func (s *Signing) newCode() (text, hash string, err error) {
 	node := s.h.State().Nodes[s.h.Name()]
-	code := remote.EnrollmentCode{Address: addressOf(node)}
+	code := p11client.EnrollmentCode{Address: addressOf(node)}
 	if code.Address == "" {
 		return "", "", acts.Refuse("node %s has no console address, so a client cannot reach it: do this on another node", node.Name)
 	}
@@ -57,15 +57,15 @@ func (s *Signing) withCode(secret []byte, now time.Time) *known {
 	return nil
 }
 
-func (s *Signing) enroll(ctx context.Context, c remote.Caller, r remote.Enroll) (remote.Welcome, error) {
+func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.Enroll) (p11client.Welcome, error) {
 	if err := s.useCode(ctx, c, r); err != nil {
-		return remote.Welcome{}, s.refusal("", err)
+		return p11client.Welcome{}, s.refusal("", err)
 	}
-	return s.hello(ctx, c, remote.None{})
+	return s.hello(ctx, c, p11client.None{})
 }
 
 // useCode proposes only what can succeed, so that guesses never reach the audit log.
-func (s *Signing) useCode(ctx context.Context, c remote.Caller, r remote.Enroll) error {
+func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll) error {
 	if err := s.h.Member(); err != nil {
 		return fail(503, "not_member", "%s", err)
 	}
@@ -129,8 +129,8 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 		return none, invalid("another signing client has this certificate: use a new key")
 	case cert.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature) != nil:
 		return none, invalid("the certificate is not self-signed")
-	case cert.NotAfter.Sub(cert.NotBefore) > remote.CertificateLife:
-		return none, invalid("the certificate is valid for more than %d days", remote.CertificateLife/(24*time.Hour))
+	case cert.NotAfter.Sub(cert.NotBefore) > p11client.CertificateLife:
+		return none, invalid("the certificate is valid for more than %d days", p11client.CertificateLife/(24*time.Hour))
 	case now.Before(cert.NotBefore) || !now.Before(cert.NotAfter):
 		return none, invalid("the certificate is valid from %s to %s, and it is %s on %s: check the clocks of both machines",
 			minute(cert.NotBefore), minute(cert.NotAfter), minute(now), s.h.Name())
@@ -147,14 +147,14 @@ func (s *Signing) register(ctx context.Context, cmd cluster.Command) error {
 	return err
 }
 
-func (s *Signing) renew(ctx context.Context, c remote.Caller, r remote.Renew) (remote.Welcome, error) {
+func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Renew) (p11client.Welcome, error) {
 	client, err := s.Identify(c)
 	if err != nil {
-		return remote.Welcome{}, err
+		return p11client.Welcome{}, err
 	}
 	if client.Machine.Certificate.Hash != cluster.CertificateHash(r.Certificate) { // otherwise the reply was lost
 		if err := s.renewTo(ctx, client, c.Certificate, r.Certificate); err != nil {
-			return remote.Welcome{}, s.refusal(client.Name, err)
+			return p11client.Welcome{}, s.refusal(client.Name, err)
 		}
 	}
 	return s.welcome(ctx, client), nil

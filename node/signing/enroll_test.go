@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/remotetest"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 // A desk is a site that answers agents.
 type desk struct {
 	*site
-	mux remote.Mux
+	mux p11client.Mux
 }
 
 func (d *desk) add(t *testing.T, n NewClient) Added {
@@ -33,13 +33,13 @@ func (d *desk) add(t *testing.T, n NewClient) Added {
 	return added
 }
 
-func (d *desk) enroll(t *testing.T, c *remotetest.Client, text string) (remote.Welcome, error) {
+func (d *desk) enroll(t *testing.T, c *p11clienttest.Client, text string) (p11client.Welcome, error) {
 	t.Helper()
-	code, err := remote.ParseEnrollmentCode(text)
+	code, err := p11client.ParseEnrollmentCode(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return remote.OpEnroll.Call(c.Conn(t, &d.mux), c.Proof, remote.Enroll{Secret: code.Secret[:], Machine: "app1\n"})
+	return p11client.OpEnroll.Call(c.Conn(t, &d.mux), c.Proof, p11client.Enroll{Secret: code.Secret[:], Machine: "app1\n"})
 }
 
 // later moves the node's clock until the test ends.
@@ -57,17 +57,17 @@ func (d *desk) entries(act, client string) (list []cluster.Entry) {
 	return list
 }
 
-func answered(t *testing.T, what string, err error, code remote.Code, words string) {
+func answered(t *testing.T, what string, err error, code p11client.Code, words string) {
 	t.Helper()
-	if remote.CodeOf(err) != code || err != nil && !strings.Contains(err.Error(), words) {
-		t.Errorf("%s: %q, %v; want %q with %q", what, remote.CodeOf(err), err, code, words)
+	if p11client.CodeOf(err) != code || err != nil && !strings.Contains(err.Error(), words) {
+		t.Errorf("%s: %q, %v; want %q with %q", what, p11client.CodeOf(err), err, code, words)
 	}
 }
 
 // lasting returns a machine whose certificate has another validity.
-func lasting(t *testing.T, from, until time.Time) *remotetest.Client {
+func lasting(t *testing.T, from, until time.Time) *p11clienttest.Client {
 	t.Helper()
-	c := remotetest.NewClient(t)
+	c := p11clienttest.NewClient(t)
 	key, template := c.Certificate.PrivateKey.(*ecdsa.PrivateKey), &x509.Certificate{NotBefore: from, NotAfter: until}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
@@ -80,44 +80,44 @@ func lasting(t *testing.T, from, until time.Time) *remotetest.Client {
 func TestPKCS11Clients(t *testing.T) {
 	d := &desk{site: newSite(t)}
 	d.Handle(&d.mux)
-	client := func(t *testing.T, name string, perMinute int) *remotetest.Client {
-		return remotetest.Enroll(t, d.h.Cluster, &d.mux, cluster.SigningClient{Name: name, Slot: "code", PerMinute: perMinute})
+	client := func(t *testing.T, name string, perMinute int) *p11clienttest.Client {
+		return p11clienttest.Enroll(t, d.h.Cluster, &d.mux, cluster.SigningClient{Name: name, Slot: "code", PerMinute: perMinute})
 	}
-	signs := func(c *remotetest.Client) error { _, err := d.Admit(c.Caller(), remote.RightSign); return err }
-	hello := func(t *testing.T, c *remotetest.Client) (remote.Welcome, error) {
-		return remote.OpHello.Call(c.Conn(t, &d.mux), nil, remote.None{})
+	signs := func(c *p11clienttest.Client) error { _, err := d.Admit(c.Caller(), p11client.RightSign); return err }
+	hello := func(t *testing.T, c *p11clienttest.Client) (p11client.Welcome, error) {
+		return p11client.OpHello.Call(c.Conn(t, &d.mux), nil, p11client.None{})
 	}
 
 	t.Run("a code works once", func(t *testing.T) {
 		added := d.add(t, NewClient{Name: "once", Rights: []string{"create-single", "sign"}})
-		code, _ := remote.ParseEnrollmentCode(added.EnrollmentCode)
-		c, other := remotetest.NewClient(t), remotetest.NewClient(t)
+		code, _ := p11client.ParseEnrollmentCode(added.EnrollmentCode)
+		c, other := p11clienttest.NewClient(t), p11clienttest.NewClient(t)
 		_, err := hello(t, c)
-		answered(t, "before", err, remote.UnknownClient, "")
+		answered(t, "before", err, p11client.UnknownClient, "")
 		wrong, before := code, d.h.State().Index
 		wrong.Secret[0]++
 		_, err = d.enroll(t, c, wrong.Text())
-		answered(t, "a wrong code", err, remote.UnknownClient, "no client has this enrollment code")
-		_, err = d.enroll(t, &remotetest.Client{Certificate: c.Certificate}, added.EnrollmentCode)
-		answered(t, "no PIN", err, remote.Invalid, "PIN")
-		_, err = d.enroll(t, lasting(t, d.now.Add(-time.Hour), d.now.Add(remote.CertificateLife)), added.EnrollmentCode)
-		answered(t, "a long certificate", err, remote.Invalid, "more than 90 days")
+		answered(t, "a wrong code", err, p11client.UnknownClient, "no client has this enrollment code")
+		_, err = d.enroll(t, &p11clienttest.Client{Certificate: c.Certificate}, added.EnrollmentCode)
+		answered(t, "no PIN", err, p11client.Invalid, "PIN")
+		_, err = d.enroll(t, lasting(t, d.now.Add(-time.Hour), d.now.Add(p11client.CertificateLife)), added.EnrollmentCode)
+		answered(t, "a long certificate", err, p11client.Invalid, "more than 90 days")
 		_, err = d.enroll(t, lasting(t, d.now.Add(time.Hour), d.now.Add(2*time.Hour)), added.EnrollmentCode)
-		answered(t, "a clock that is ahead", err, remote.Invalid, "clocks")
+		answered(t, "a clock that is ahead", err, p11client.Invalid, "clocks")
 		if d.h.State().Index != before {
 			t.Error("a refused enrollment has reached the log")
 		}
 		for range 2 { // the first reply is lost
 			w, err := d.enroll(t, c, added.EnrollmentCode)
-			if err != nil || !slices.Equal(w.Rights, []remote.Right{"sign", "create", "create-single"}) || !w.Current || w.Problem != "" ||
+			if err != nil || !slices.Equal(w.Rights, []p11client.Right{"sign", "create", "create-single"}) || !w.Current || w.Problem != "" ||
 				len(w.Nodes) != 1 || w.Nodes[0].Address != "node1:8443" || !w.Nodes[0].HasSlot || !slices.Equal(w.Nodes[0].Keys, code.Node().Keys) {
 				t.Fatalf("%+v, %v", w, err)
 			}
 		}
 		_, err = d.enroll(t, other, added.EnrollmentCode)
-		answered(t, "another machine", err, remote.Expired, "by the machine app1:")
-		_, err = d.enroll(t, &remotetest.Client{Certificate: c.Certificate, Proof: other.Proof}, added.EnrollmentCode)
-		answered(t, "another PIN", err, remote.Expired, "was used")
+		answered(t, "another machine", err, p11client.Expired, "by the machine app1:")
+		_, err = d.enroll(t, &p11clienttest.Client{Certificate: c.Certificate, Proof: other.Proof}, added.EnrollmentCode)
+		answered(t, "another PIN", err, p11client.Expired, "was used")
 		if n := len(d.entries("signing.enroll", "once")); n != 1 {
 			t.Errorf("%d entries", n)
 		}
@@ -131,74 +131,74 @@ func TestPKCS11Clients(t *testing.T) {
 	t.Run("a code expires", func(t *testing.T) {
 		added := d.add(t, NewClient{Name: "late"})
 		d.later(t, cluster.CodeLife+time.Hour)
-		_, err := d.enroll(t, remotetest.NewClient(t), added.EnrollmentCode)
-		answered(t, "late", err, remote.Expired, "expired on")
+		_, err := d.enroll(t, p11clienttest.NewClient(t), added.EnrollmentCode)
+		answered(t, "late", err, p11client.Expired, "expired on")
 	})
 
 	t.Run("a new code replaces the machine when it is used", func(t *testing.T) {
-		old, next := client(t, "moved", 0), remotetest.NewClient(t)
+		old, next := client(t, "moved", 0), p11clienttest.NewClient(t)
 		first, _ := d.NewCode(t.Context(), nodetest.Console, "moved")
 		second, err := d.NewCode(t.Context(), nodetest.Console, "moved")
 		answered(t, "a new code", err, "", "")
 		answered(t, "the old machine before", signs(old), "", "")
 		_, err = d.enroll(t, next, first.EnrollmentCode)
-		answered(t, "the replaced code", err, remote.UnknownClient, "")
+		answered(t, "the replaced code", err, p11client.UnknownClient, "")
 		_, err = d.enroll(t, client(t, "bystander", 0), second.EnrollmentCode)
-		answered(t, "the certificate of another client", err, remote.Invalid, "another signing client")
+		answered(t, "the certificate of another client", err, p11client.Invalid, "another signing client")
 		_, err = d.enroll(t, next, second.EnrollmentCode)
 		answered(t, "the newest code", err, "", "")
-		answered(t, "the old machine after", signs(old), remote.UnknownClient, "")
+		answered(t, "the old machine after", signs(old), p11client.UnknownClient, "")
 		answered(t, "the new machine", signs(next), "", "")
 		answered(t, "revoking", d.Revoke(t.Context(), nodetest.Console, "moved"), "", "")
-		answered(t, "revoked", signs(next), remote.UnknownClient, "revoked")
+		answered(t, "revoked", signs(next), p11client.UnknownClient, "revoked")
 	})
 
 	t.Run("renewal", func(t *testing.T) {
 		first := client(t, "renewing", 0)
 		before := d.h.State().SigningClients["renewing"]
-		renew := func(from, to *remotetest.Client) error {
+		renew := func(from, to *p11clienttest.Client) error {
 			to.Proof = from.Proof
-			_, err := remote.OpRenew.Call(from.Conn(t, &d.mux), nil, remote.Renew{Certificate: to.Certificate.Certificate[0]})
+			_, err := p11client.OpRenew.Call(from.Conn(t, &d.mux), nil, p11client.Renew{Certificate: to.Certificate.Certificate[0]})
 			return err
 		}
-		second, third := remotetest.NewClient(t), remotetest.NewClient(t)
-		answered(t, "too long", renew(first, lasting(t, d.now.Add(-time.Hour), d.now.AddDate(1, 0, 0))), remote.Invalid, "90 days")
+		second, third := p11clienttest.NewClient(t), p11clienttest.NewClient(t)
+		answered(t, "too long", renew(first, lasting(t, d.now.Add(-time.Hour), d.now.AddDate(1, 0, 0))), p11client.Invalid, "90 days")
 		answered(t, "renewing", renew(first, second), "", "")
 		answered(t, "again after a lost reply", renew(first, second), "", "")
 		answered(t, "the previous certificate", signs(first), "", "")
 		answered(t, "renewing again", renew(second, third), "", "")
-		answered(t, "the one before the previous", signs(first), remote.UnknownClient, "")
+		answered(t, "the one before the previous", signs(first), p11client.UnknownClient, "")
 		answered(t, "the current one", signs(third), "", "")
 		for range 4 {
-			answered(t, "from the previous one", renew(second, remotetest.NewClient(t)), "", "")
+			answered(t, "from the previous one", renew(second, p11clienttest.NewClient(t)), "", "")
 		}
-		answered(t, "too often", renew(second, remotetest.NewClient(t)), remote.Throttled, "too often")
+		answered(t, "too often", renew(second, p11clienttest.NewClient(t)), p11client.Throttled, "too often")
 		after := d.h.State().SigningClients["renewing"]
 		if n := len(d.entries("signing.renew", "renewing")); n != 6 || !after.Until.Equal(before.Until) || after.Version != before.Version {
 			t.Errorf("%d entries, and %+v", n, after)
 		}
-		d.later(t, remote.CertificateLife)
-		answered(t, "expired", signs(second), remote.Expired, "new code")
-		answered(t, "renewing when expired", renew(second, remotetest.NewClient(t)), remote.Expired, "")
+		d.later(t, p11client.CertificateLife)
+		answered(t, "expired", signs(second), p11client.Expired, "new code")
+		answered(t, "renewing when expired", renew(second, p11clienttest.NewClient(t)), p11client.Expired, "")
 	})
 
 	t.Run("wrong PINs and queries leave the limit alone", func(t *testing.T) {
 		c := client(t, "small", 2)
-		wrong := &remotetest.Client{Certificate: c.Certificate}
+		wrong := &p11clienttest.Client{Certificate: c.Certificate}
 		for range freeGuesses {
-			answered(t, "wrong", signs(wrong), remote.WrongPIN, "")
+			answered(t, "wrong", signs(wrong), p11client.WrongPIN, "")
 			_, err := hello(t, c)
 			answered(t, "hello", err, "", "")
 		}
 		start := time.Now()
-		if answered(t, "one too many", signs(wrong), remote.WrongPIN, ""); time.Since(start) < guessDelay {
+		if answered(t, "one too many", signs(wrong), p11client.WrongPIN, ""); time.Since(start) < guessDelay {
 			t.Error("it was not delayed")
 		}
-		_, err := d.Admit(c.Caller(), remote.RightDecrypt)
-		answered(t, "another right", err, remote.RightDenied, "decrypt")
+		_, err := d.Admit(c.Caller(), p11client.RightDecrypt)
+		answered(t, "another right", err, p11client.RightDenied, "decrypt")
 		answered(t, "first", signs(c), "", "")
 		answered(t, "second", signs(c), "", "")
-		answered(t, "third", signs(c), remote.Throttled, "2 requests")
+		answered(t, "third", signs(c), p11client.Throttled, "2 requests")
 
 		d.reportContacts(t.Context(), false)
 		got, entries := d.h.State().SigningClients["small"].Contacts["node1"], d.entries("signing.contacts", "small")
@@ -236,8 +236,8 @@ func TestPKCS11Clients(t *testing.T) {
 	})
 
 	t.Run("the cluster and the protocol have the same rights", func(t *testing.T) {
-		want := []remote.Right{remote.RightSign, remote.RightDecrypt, remote.RightCreate, remote.RightSingleCopies, remote.RightCertificates, remote.RightRename, remote.RightDelete}
-		if !slices.EqualFunc(cluster.ClientRights(), want, func(a string, b remote.Right) bool { return a == string(b) }) {
+		want := []p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightCreate, p11client.RightSingleCopies, p11client.RightCertificates, p11client.RightRename, p11client.RightDelete}
+		if !slices.EqualFunc(cluster.ClientRights(), want, func(a string, b p11client.Right) bool { return a == string(b) }) {
 			t.Error(cluster.ClientRights())
 		}
 	})

@@ -9,18 +9,18 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 // These functions use this node's token, for the HTTPS API and for PKCS#11 clients. The error is notHere where another node may succeed.
 
-func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t target, r remote.Sign) (signature []byte, err error) {
+func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t target, r p11client.Sign) (signature []byte, err error) {
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.signs(r) })
 		if err != nil {
 			return err
 		}
-		if r.Scheme == remote.RSAPKCS1 && len(r.Data) > k.mostChosen() && s.hidesPlaintexts(c, token, objects) {
+		if r.Scheme == p11client.RSAPKCS1 && len(r.Data) > k.mostChosen() && s.hidesPlaintexts(c, token, objects) {
 			return fail(403, "right_denied", "the signing client %s may sign only digests with the key %s, because it may not decrypt with it", c.Name, k.Name())
 		}
 		signature, err = s.inTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) {
@@ -38,7 +38,7 @@ func (s *Signing) signHere(ctx context.Context, c cluster.SigningClient, t targe
 	return signature, nil
 }
 
-func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t target, r remote.Decrypt) (plain []byte, err error) {
+func (s *Signing) decryptHere(ctx context.Context, c cluster.SigningClient, t target, r p11client.Decrypt) (plain []byte, err error) {
 	err = s.use(ctx, c, t, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.decrypts(r) })
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/pubkey"
 )
 
@@ -78,19 +78,19 @@ func (k *key) usable(use hsm.Usage) error {
 }
 
 // hasScheme reports whether keys of this type sign in some way.
-func (k *key) hasScheme(s remote.Scheme) bool {
+func (k *key) hasScheme(s p11client.Scheme) bool {
 	switch s {
-	case remote.RSAPKCS1, remote.RSAPSS:
+	case p11client.RSAPKCS1, p11client.RSAPSS:
 		return k.public.Type == pubkey.RSA
-	case remote.ECDSA:
+	case p11client.ECDSA:
 		return k.public.Type == pubkey.EC
-	case remote.EdDSA:
+	case p11client.EdDSA:
 		return k.public.Type == pubkey.Ed25519
 	}
-	return s == remote.MLDSA && pubkey.IsMLDSA(k.public.Type)
+	return s == p11client.MLDSA && pubkey.IsMLDSA(k.public.Type)
 }
 
-func (k *key) allows(s remote.Scheme) error {
+func (k *key) allows(s p11client.Scheme) error {
 	if !k.Allows(hsm.Mechanism(s)) { // schemes and mechanisms have the same names
 		return unusable("the key %s may not be used with %s, which is not among its CKA_ALLOWED_MECHANISMS: use another mechanism or key", k.Name(), s)
 	}
@@ -98,7 +98,7 @@ func (k *key) allows(s remote.Scheme) error {
 }
 
 // signs refuses a request for a signature that does not fit the key.
-func (k *key) signs(r remote.Sign) error {
+func (k *key) signs(r p11client.Sign) error {
 	if err := k.usable(hsm.UseSign); err != nil {
 		return err
 	}
@@ -108,12 +108,12 @@ func (k *key) signs(r remote.Sign) error {
 		}
 		return invalid("keys of this type cannot be used here")
 	}
-	switch pss := r.Scheme == remote.RSAPSS; {
+	switch pss := r.Scheme == p11client.RSAPSS; {
 	case len(r.Data) == 0 || len(r.Data) > maxMessage:
 		return invalid("the data has %d bytes: it must have 1 to %d", len(r.Data), maxMessage)
 	case !pss && (r.Hash != 0 || r.Salt != 0):
 		return invalid("only RSA-PSS takes a hash and a salt")
-	case r.Scheme == remote.RSAPKCS1 && len(r.Data) > k.rsa.Size()-pkcs1Padding:
+	case r.Scheme == p11client.RSAPKCS1 && len(r.Data) > k.rsa.Size()-pkcs1Padding:
 		return invalid("the data has %d bytes, and this key signs at most %d", len(r.Data), k.rsa.Size()-pkcs1Padding)
 	case !pss:
 	case !slices.Contains(paddingHashList, r.Hash):
@@ -133,18 +133,18 @@ func (k *key) signs(r remote.Sign) error {
 func (k *key) mostSalt(hash crypto.Hash) int { return (k.public.Bits+6)/8 - hash.Size() - 2 }
 
 // fitsAlgorithm reports whether a request fits the only algorithm of a key, if it is limited to one.
-func (k *key) fitsAlgorithm(r remote.Sign) bool {
+func (k *key) fitsAlgorithm(r p11client.Sign) bool {
 	only := k.Algorithm
 	switch {
 	case !only.Fixed:
 		return true
-	case only.PSS != (r.Scheme == remote.RSAPSS):
+	case only.PSS != (r.Scheme == p11client.RSAPSS):
 		return false
 	case only.Hash == 0:
 		return true
 	case only.PSS:
 		return r.Hash == only.Hash && r.Salt == only.Hash.Size()
-	case r.Scheme == remote.RSAPKCS1:
+	case r.Scheme == p11client.RSAPKCS1:
 		digest := r.Data[max(0, len(r.Data)-only.Hash.Size()):]
 		return len(digest) == only.Hash.Size() && bytes.Equal(r.Data, hsm.DigestInfo(only.Hash, digest))
 	}
@@ -152,8 +152,8 @@ func (k *key) fitsAlgorithm(r remote.Sign) bool {
 }
 
 // input returns what the HSM signs. Some take no digest that is longer than an EC key, of which only the beginning counts.
-func (k *key) input(r remote.Sign) []byte {
-	if r.Scheme == remote.ECDSA {
+func (k *key) input(r p11client.Sign) []byte {
+	if r.Scheme == p11client.ECDSA {
 		return r.Data[:min(len(r.Data), k.curveSize())]
 	}
 	return r.Data
@@ -166,14 +166,14 @@ var errWrong = errors.New("the HSM returned a signature that is not valid")
 
 // verified returns a signature if it is valid. A program must never get one by another key, which an HSM may have put in the place of one
 // that was deleted just now, nor one that a fault has spoiled, since that can give an RSA key away.
-func (k *key) verified(r remote.Sign, signature []byte) ([]byte, error) {
+func (k *key) verified(r p11client.Sign, signature []byte) ([]byte, error) {
 	var valid bool
 	switch r.Scheme {
-	case remote.RSAPKCS1:
+	case p11client.RSAPKCS1:
 		valid = rsa.VerifyPKCS1v15(k.rsa, 0, r.Data, signature) == nil
-	case remote.RSAPSS: // for a length of 0, crypto/rsa accepts any salt
+	case p11client.RSAPSS: // for a length of 0, crypto/rsa accepts any salt
 		valid = rsa.VerifyPSS(k.rsa, r.Hash, r.Data, signature, &rsa.PSSOptions{SaltLength: r.Salt}) == nil
-	case remote.ECDSA:
+	case p11client.ECDSA:
 		valid = k.public.VerifyDigest(k.input(r), signature)
 		if size, half := k.curveSize(), len(signature)/2; valid && half != size { // PKCS#11 allows shorter numbers, and programs do not
 			full := make([]byte, 2*size)
@@ -194,7 +194,7 @@ func (k *key) verified(r remote.Sign, signature []byte) ([]byte, error) {
 var errCiphertext = fail(400, "bad_ciphertext", "the ciphertext cannot be decrypted with this key and mechanism")
 
 // decrypts refuses a request for a decryption that does not fit the key.
-func (k *key) decrypts(r remote.Decrypt) error {
+func (k *key) decrypts(r p11client.Decrypt) error {
 	if k.Type != pubkey.RSA {
 		return invalid("only RSA keys decrypt, and this key has the type %s", k.Kind())
 	}
@@ -202,11 +202,11 @@ func (k *key) decrypts(r remote.Decrypt) error {
 		return err
 	}
 	switch {
-	case r.Scheme == remote.RSAPKCS1:
+	case r.Scheme == p11client.RSAPKCS1:
 		if r.Hash != 0 || r.MGFHash != 0 || len(r.Label) > 0 {
 			return invalid("only RSA-OAEP takes hashes and a label")
 		}
-	case r.Scheme != remote.RSAOAEP:
+	case r.Scheme != p11client.RSAOAEP:
 		return invalid("keys do not decrypt with %.20q: use %s or %s", r.Scheme, RSAOAEP, RSAPKCS1)
 	case !slices.Contains(paddingHashList, r.Hash) || !slices.Contains(paddingHashList, r.MGFHash):
 		return invalid("RSA-OAEP takes SHA-1, SHA-224, SHA-256, SHA-384 or SHA-512")

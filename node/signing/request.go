@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -36,8 +36,8 @@ const (
 
 var mechanisms = []string{RSAPKCS1, RSAPSS, ECDSA, ECDSARaw, Ed25519, MLDSA}
 
-var schemes = map[string]remote.Scheme{RSAPKCS1: remote.RSAPKCS1, RSAPSS: remote.RSAPSS, ECDSA: remote.ECDSA, ECDSARaw: remote.ECDSA,
-	Ed25519: remote.EdDSA, MLDSA: remote.MLDSA}
+var schemes = map[string]p11client.Scheme{RSAPKCS1: p11client.RSAPKCS1, RSAPSS: p11client.RSAPSS, ECDSA: p11client.ECDSA, ECDSARaw: p11client.ECDSA,
+	Ed25519: p11client.EdDSA, MLDSA: p11client.MLDSA}
 
 // signWhole names the algorithms of the mechanisms that sign messages, and not their digests.
 var signWhole = map[string]string{Ed25519: "Ed25519", MLDSA: "ML-DSA"}
@@ -45,13 +45,13 @@ var signWhole = map[string]string{Ed25519: "Ed25519", MLDSA: "ML-DSA"}
 var hashes = map[string]crypto.Hash{"sha256": crypto.SHA256, "sha384": crypto.SHA384, "sha512": crypto.SHA512}
 
 // maxMessage bounds what is signed whole: with base64 it fits into the body of a request.
-const maxMessage = remote.MaxMessage
+const maxMessage = p11client.MaxMessage
 
 func invalid(format string, args ...any) *Error { return fail(400, "invalid", format, args...) }
 
 // order converts a request to the form in which PKCS#11 clients send it.
-func (r Request) order() (remote.Sign, error) {
-	var o remote.Sign
+func (r Request) order() (p11client.Sign, error) {
+	var o p11client.Sign
 	if !slices.Contains(mechanisms, r.Mechanism) {
 		return o, invalid("the mechanism %q is not known: use one of %s", acts.Clipped(r.Mechanism), strings.Join(mechanisms, ", "))
 	}
@@ -100,7 +100,7 @@ func unknownHash(name string, known map[string]crypto.Hash) error {
 func (k *key) mechanisms() []string {
 	return slices.DeleteFunc(slices.Clone(mechanisms), func(name string) bool {
 		scheme := schemes[name]
-		return !k.hasScheme(scheme) || !k.Allows(hsm.Mechanism(scheme)) || k.Algorithm.Fixed && k.Algorithm.PSS != (scheme == remote.RSAPSS)
+		return !k.hasScheme(scheme) || !k.Allows(hsm.Mechanism(scheme)) || k.Algorithm.Fixed && k.Algorithm.PSS != (scheme == p11client.RSAPSS)
 	})
 }
 
@@ -116,17 +116,17 @@ type DecryptRequest struct {
 }
 
 // order converts a request to the form in which PKCS#11 clients send it.
-func (r DecryptRequest) order() (o remote.Decrypt, err error) {
+func (r DecryptRequest) order() (o p11client.Decrypt, err error) {
 	if o.Data, err = base64.StdEncoding.DecodeString(r.Ciphertext); err != nil {
 		return o, invalid("the ciphertext is not base64")
 	}
 	switch r.Mechanism {
 	case RSAPKCS1:
-		if o.Scheme = remote.RSAPKCS1; r.Hash != "" || r.MGFHash != "" || r.Label != "" {
+		if o.Scheme = p11client.RSAPKCS1; r.Hash != "" || r.MGFHash != "" || r.Label != "" {
 			return o, invalid("only %s takes \"hash\", \"mgf_hash\" and \"label\"", RSAOAEP)
 		}
 	case RSAOAEP:
-		o.Scheme, o.Hash, o.MGFHash = remote.RSAOAEP, paddingHashes[r.Hash], paddingHashes[cmp.Or(r.MGFHash, r.Hash)]
+		o.Scheme, o.Hash, o.MGFHash = p11client.RSAOAEP, paddingHashes[r.Hash], paddingHashes[cmp.Or(r.MGFHash, r.Hash)]
 		if o.Hash == 0 {
 			return o, unknownHash(r.Hash, paddingHashes)
 		}

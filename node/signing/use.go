@@ -6,20 +6,20 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 )
 
 // handleUse adds the operations with which PKCS#11 clients use the HSM. Nothing is handed on: agents ask other nodes themselves.
-func (s *Signing) handleUse(m *remote.Mux) {
-	remote.OpSign.Handle(m, s.signForAgent)
-	remote.OpDecrypt.Handle(m, s.decryptForAgent)
-	remote.OpRandom.Handle(m, s.randomForAgent)
+func (s *Signing) handleUse(m *p11client.Mux) {
+	p11client.OpSign.Handle(m, s.signForAgent)
+	p11client.OpDecrypt.Handle(m, s.decryptForAgent)
+	p11client.OpRandom.Handle(m, s.randomForAgent)
 }
 
-func (s *Signing) signForAgent(ctx context.Context, caller remote.Caller, r remote.Sign) (remote.Data, error) {
-	c, err := s.Admit(caller, remote.RightSign)
+func (s *Signing) signForAgent(ctx context.Context, caller p11client.Caller, r p11client.Sign) (p11client.Data, error) {
+	c, err := s.Admit(caller, p11client.RightSign)
 	if err != nil {
-		return remote.Data{}, err
+		return p11client.Data{}, err
 	}
 	key, err := s.byFingerprint(c, r.Key)
 	if err != nil {
@@ -29,13 +29,13 @@ func (s *Signing) signForAgent(ctx context.Context, caller remote.Caller, r remo
 	if err != nil {
 		return s.refuse(c, err)
 	}
-	return remote.Data{Bytes: signature}, nil
+	return p11client.Data{Bytes: signature}, nil
 }
 
-func (s *Signing) decryptForAgent(ctx context.Context, caller remote.Caller, r remote.Decrypt) (remote.Data, error) {
-	c, err := s.Admit(caller, remote.RightDecrypt)
+func (s *Signing) decryptForAgent(ctx context.Context, caller p11client.Caller, r p11client.Decrypt) (p11client.Data, error) {
+	c, err := s.Admit(caller, p11client.RightDecrypt)
 	if err != nil {
-		return remote.Data{}, err
+		return p11client.Data{}, err
 	}
 	key, err := s.byFingerprint(c, r.Key)
 	if err != nil {
@@ -45,16 +45,16 @@ func (s *Signing) decryptForAgent(ctx context.Context, caller remote.Caller, r r
 	if err != nil {
 		return s.refuse(c, err)
 	}
-	return remote.Data{Bytes: plain}, nil
+	return p11client.Data{Bytes: plain}, nil
 }
 
-func (s *Signing) randomForAgent(ctx context.Context, caller remote.Caller, r remote.Random) (remote.Data, error) {
+func (s *Signing) randomForAgent(ctx context.Context, caller p11client.Caller, r p11client.Random) (p11client.Data, error) {
 	c, err := s.Identify(caller)
 	if err != nil {
-		return remote.Data{}, err
+		return p11client.Data{}, err
 	}
-	if r.Length < 1 || r.Length > remote.MaxRandom {
-		return s.refuse(c, invalid("%d random bytes were requested: 1 to %d are possible", r.Length, remote.MaxRandom))
+	if r.Length < 1 || r.Length > p11client.MaxRandom {
+		return s.refuse(c, invalid("%d random bytes were requested: 1 to %d are possible", r.Length, p11client.MaxRandom))
 	}
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
@@ -64,19 +64,19 @@ func (s *Signing) randomForAgent(ctx context.Context, caller remote.Caller, r re
 	if err != nil {
 		return s.refuse(c, err)
 	}
-	return remote.Data{Bytes: random}, nil
+	return p11client.Data{Bytes: random}, nil
 }
 
 // refuse counts a request that has failed, and returns the error as the agent gets it.
-func (s *Signing) refuse(c cluster.SigningClient, err error) (remote.Data, error) {
+func (s *Signing) refuse(c cluster.SigningClient, err error) (p11client.Data, error) {
 	_, isClosed := errors.AsType[closed](err)
 	switch {
 	case isClosed || errors.Is(err, hsm.NotLoggedIn) || errors.Is(err, hsm.NoToken):
-		err = remote.Errorf(remote.SlotClosed, "%s", err)
+		err = p11client.Errorf(p11client.SlotClosed, "%s", err)
 	case errors.Is(err, hsm.NoKey) || errors.Is(err, hsm.Stale):
-		err = remote.Errorf(remote.NoKey, "%s cannot use the key: %s", s.h.Name(), err)
+		err = p11client.Errorf(p11client.NoKey, "%s cannot use the key: %s", s.h.Name(), err)
 	case errors.Is(err, hsm.Unsupported):
-		err = remote.Errorf(remote.Unsupported, "the HSM of %s cannot do this: %s", s.h.Name(), err)
+		err = p11client.Errorf(p11client.Unsupported, "the HSM of %s cannot do this: %s", s.h.Name(), err)
 	}
-	return remote.Data{}, s.refusal(c.Name, err)
+	return p11client.Data{}, s.refusal(c.Name, err)
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/remotetest"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
 	"github.com/keyferry/keyferry/node/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pubkey"
@@ -25,26 +25,26 @@ import (
 
 // An agent is a PKCS#11 client of a site.
 type agent struct {
-	*remotetest.Client
-	conn *remote.Conn
+	*p11clienttest.Client
+	conn *p11client.Conn
 }
 
-func (a agent) sign(r remote.Sign) ([]byte, error) {
-	d, err := remote.OpSign.Call(a.conn, a.Proof, r)
+func (a agent) sign(r p11client.Sign) ([]byte, error) {
+	d, err := p11client.OpSign.Call(a.conn, a.Proof, r)
 	return d.Bytes, err
 }
 
-func (a agent) decrypt(r remote.Decrypt) ([]byte, error) {
-	d, err := remote.OpDecrypt.Call(a.conn, a.Proof, r)
+func (a agent) decrypt(r p11client.Decrypt) ([]byte, error) {
+	d, err := p11client.OpDecrypt.Call(a.conn, a.Proof, r)
 	return d.Bytes, err
 }
 
 // refusedWith returns a check for the results of a request.
-func refusedWith(t *testing.T, code remote.Code, says string) func([]byte, error) {
+func refusedWith(t *testing.T, code p11client.Code, says string) func([]byte, error) {
 	return func(got []byte, err error) {
 		t.Helper()
-		if remote.CodeOf(err) != code || !strings.Contains(err.Error(), says) || got != nil {
-			t.Errorf("%x, %s: %v; want %s: …%s…", got, remote.CodeOf(err), err, code, says)
+		if p11client.CodeOf(err) != code || !strings.Contains(err.Error(), says) || got != nil {
+			t.Errorf("%x, %s: %v; want %s: …%s…", got, p11client.CodeOf(err), err, code, says)
 		}
 	}
 }
@@ -83,36 +83,36 @@ func TestAgents(t *testing.T) {
 	for _, k := range o.Keys {
 		keys[k.Label], ref[k.Label] = k, keyforms.Fingerprint(k)
 	}
-	mux := new(remote.Mux)
+	mux := new(p11client.Mux)
 	s.Handle(mux)
 	enroll := func(terms cluster.SigningClient) agent {
 		terms.Slot = "code"
-		c := remotetest.Enroll(t, s.h.Cluster, mux, terms)
+		c := p11clienttest.Enroll(t, s.h.Cluster, mux, terms)
 		return agent{c, c.Conn(t, mux)}
 	}
 	signs := enroll(cluster.SigningClient{Name: "signs"})
 	both := enroll(cluster.SigningClient{Name: "both", Rights: []string{cluster.RightSign, cluster.RightDecrypt}})
 	decrypts := enroll(cluster.SigningClient{Name: "decrypts", Rights: []string{cluster.RightDecrypt}, Keys: []string{"mail"}})
 	data := func(n int) []byte { return bytes.Repeat([]byte{7}, n) }
-	good := remote.Sign{Key: ref["p256"], Scheme: remote.ECDSA, Data: data(32)}
+	good := p11client.Sign{Key: ref["p256"], Scheme: p11client.ECDSA, Data: data(32)}
 	plain := []byte("a content key")
 	ciphertext, err := rsa.EncryptOAEP(sha1.New(), rand.Reader, publicRSA(t, keys["mail"]), plain, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	oaep := remote.Decrypt{Key: ref["mail"], Scheme: remote.RSAOAEP, Data: ciphertext, Hash: crypto.SHA1, MGFHash: crypto.SHA1}
+	oaep := p11client.Decrypt{Key: ref["mail"], Scheme: p11client.RSAOAEP, Data: ciphertext, Hash: crypto.SHA1, MGFHash: crypto.SHA1}
 
 	t.Run("Sign", func(t *testing.T) {
 		public := publicRSA(t, keys["rsa"])
 		for _, n := range []int{1, 35, 36, 47, 245} { // also the sizes for SHA-1, MD5 with SHA-1, and SHA-224
-			signature, err := signs.sign(remote.Sign{Key: ref["rsa"], Scheme: remote.RSAPKCS1, Data: data(n)})
+			signature, err := signs.sign(p11client.Sign{Key: ref["rsa"], Scheme: p11client.RSAPKCS1, Data: data(n)})
 			if err != nil || rsa.VerifyPKCS1v15(public, 0, data(n), signature) != nil {
 				t.Errorf("PKCS #1 with %d bytes: %v", n, err)
 			}
 		}
 		for _, hash := range paddingHashList {
 			for _, salt := range []int{0, 20, 254 - hash.Size()} {
-				r := remote.Sign{Key: ref["rsa"], Scheme: remote.RSAPSS, Data: data(hash.Size()), Hash: hash, Salt: salt}
+				r := p11client.Sign{Key: ref["rsa"], Scheme: p11client.RSAPSS, Data: data(hash.Size()), Hash: hash, Salt: salt}
 				signature, err := signs.sign(r)
 				if err != nil || rsa.VerifyPSS(public, hash, r.Data, signature, &rsa.PSSOptions{SaltLength: salt}) != nil {
 					t.Errorf("PSS with %s and %d bytes of salt: %v", hash, salt, err)
@@ -125,41 +125,41 @@ func TestAgents(t *testing.T) {
 		for label, size := range map[string]int{"p256": 64, "p521": 132, "brainpool": 64} {
 			public, _ := pubkey.Parse(keys[label].Public)
 			for _, n := range []int{1, 20, 64, 66, 200} {
-				signature, err := signs.sign(remote.Sign{Key: ref[label], Scheme: remote.ECDSA, Data: data(n)})
+				signature, err := signs.sign(p11client.Sign{Key: ref[label], Scheme: p11client.ECDSA, Data: data(n)})
 				if err != nil || len(signature) != size || !public.VerifyDigest(data(n), signature) {
 					t.Errorf("%s with %d bytes: %x, %v", label, n, signature, err)
 				}
 			}
 		}
 		edwards, _ := pubkey.Parse(keys["ed"].Public)
-		if signature, err := signs.sign(remote.Sign{Key: ref["ed"], Scheme: remote.EdDSA, Data: data(remote.MaxMessage)}); err != nil || !edwards.Verify(data(remote.MaxMessage), signature) {
+		if signature, err := signs.sign(p11client.Sign{Key: ref["ed"], Scheme: p11client.EdDSA, Data: data(p11client.MaxMessage)}); err != nil || !edwards.Verify(data(p11client.MaxMessage), signature) {
 			t.Errorf("EdDSA: %v", err)
 		}
 	})
 
 	t.Run("Invalid", func(t *testing.T) {
-		for says, r := range map[string]remote.Sign{
-			"has 0 bytes":          {Key: ref["p256"], Scheme: remote.ECDSA},
-			"1 to 32768":           {Key: ref["ed"], Scheme: remote.EdDSA, Data: data(remote.MaxMessage + 1)},
+		for says, r := range map[string]p11client.Sign{
+			"has 0 bytes":          {Key: ref["p256"], Scheme: p11client.ECDSA},
+			"1 to 32768":           {Key: ref["ed"], Scheme: p11client.EdDSA, Data: data(p11client.MaxMessage + 1)},
 			"does not sign with x": {Key: ref["p256"], Scheme: "x", Data: data(32)},
-			"with rsa-oaep":        {Key: ref["rsa"], Scheme: remote.RSAOAEP, Data: data(32)},
-			"only RSA-PSS":         {Key: ref["p256"], Scheme: remote.ECDSA, Data: data(32), Salt: 1},
-			"at most 245":          {Key: ref["rsa"], Scheme: remote.RSAPKCS1, Data: data(246)},
-			"takes SHA-1":          {Key: ref["rsa"], Scheme: remote.RSAPSS, Data: data(32), Hash: 999},
-			"SHA-384 digest has":   {Key: ref["rsa"], Scheme: remote.RSAPSS, Data: data(32), Hash: crypto.SHA384},
-			"0 to 222":             {Key: ref["rsa"], Scheme: remote.RSAPSS, Data: data(32), Hash: crypto.SHA256, Salt: 223},
-			"salt has -1":          {Key: ref["rsa"], Scheme: remote.RSAPSS, Data: data(32), Hash: crypto.SHA256, Salt: -1},
+			"with rsa-oaep":        {Key: ref["rsa"], Scheme: p11client.RSAOAEP, Data: data(32)},
+			"only RSA-PSS":         {Key: ref["p256"], Scheme: p11client.ECDSA, Data: data(32), Salt: 1},
+			"at most 245":          {Key: ref["rsa"], Scheme: p11client.RSAPKCS1, Data: data(246)},
+			"takes SHA-1":          {Key: ref["rsa"], Scheme: p11client.RSAPSS, Data: data(32), Hash: 999},
+			"SHA-384 digest has":   {Key: ref["rsa"], Scheme: p11client.RSAPSS, Data: data(32), Hash: crypto.SHA384},
+			"0 to 222":             {Key: ref["rsa"], Scheme: p11client.RSAPSS, Data: data(32), Hash: crypto.SHA256, Salt: 223},
+			"salt has -1":          {Key: ref["rsa"], Scheme: p11client.RSAPSS, Data: data(32), Hash: crypto.SHA256, Salt: -1},
 		} {
-			refusedWith(t, remote.Invalid, says)(signs.sign(r))
+			refusedWith(t, p11client.Invalid, says)(signs.sign(r))
 		}
-		for says, r := range map[string]remote.Decrypt{
-			"only RSA keys":  {Key: ref["p256"], Scheme: remote.RSAPKCS1, Data: ciphertext},
-			"do not decrypt": {Key: ref["mail"], Scheme: remote.RSAPSS, Data: ciphertext},
-			"only RSA-OAEP":  {Key: ref["mail"], Scheme: remote.RSAPKCS1, Data: ciphertext, Label: data(1)},
-			"takes SHA-1":    {Key: ref["mail"], Scheme: remote.RSAOAEP, Data: ciphertext, Hash: crypto.SHA1},
-			"limit is 1024":  {Key: ref["mail"], Scheme: remote.RSAOAEP, Data: ciphertext, Hash: crypto.SHA1, MGFHash: crypto.SHA1, Label: data(1025)},
+		for says, r := range map[string]p11client.Decrypt{
+			"only RSA keys":  {Key: ref["p256"], Scheme: p11client.RSAPKCS1, Data: ciphertext},
+			"do not decrypt": {Key: ref["mail"], Scheme: p11client.RSAPSS, Data: ciphertext},
+			"only RSA-OAEP":  {Key: ref["mail"], Scheme: p11client.RSAPKCS1, Data: ciphertext, Label: data(1)},
+			"takes SHA-1":    {Key: ref["mail"], Scheme: p11client.RSAOAEP, Data: ciphertext, Hash: crypto.SHA1},
+			"limit is 1024":  {Key: ref["mail"], Scheme: p11client.RSAOAEP, Data: ciphertext, Hash: crypto.SHA1, MGFHash: crypto.SHA1, Label: data(1025)},
 		} {
-			refusedWith(t, remote.Invalid, says)(both.decrypt(r))
+			refusedWith(t, p11client.Invalid, says)(both.decrypt(r))
 		}
 	})
 
@@ -170,17 +170,17 @@ func TestAgents(t *testing.T) {
 		for _, bad := range [][]byte{nil, ciphertext[1:], data(256), bytes.Repeat([]byte{0xff}, 256), data(257)} {
 			r := oaep
 			r.Data = bad
-			if _, err := decrypts.decrypt(r); remote.CodeOf(err) != remote.BadCiphertext || err.Error() != errCiphertext.Message {
+			if _, err := decrypts.decrypt(r); p11client.CodeOf(err) != p11client.BadCiphertext || err.Error() != errCiphertext.Message {
 				t.Errorf("%x: %v", bad, err)
 			}
 		}
 		r := oaep
 		r.Label = data(1)
-		refusedWith(t, remote.Unsupported, "label")(decrypts.decrypt(r))
+		refusedWith(t, p11client.Unsupported, "label")(decrypts.decrypt(r))
 		r = oaep
 		r.Key = ref["rsa"]
-		refusedWith(t, remote.KeyUnusable, "CKA_DECRYPT")(both.decrypt(r))
-		refusedWith(t, remote.KeyDenied, "may not use")(decrypts.decrypt(r))
+		refusedWith(t, p11client.KeyUnusable, "CKA_DECRYPT")(both.decrypt(r))
+		refusedWith(t, p11client.KeyDenied, "may not use")(decrypts.decrypt(r))
 
 		s.report(t.Context(), true)
 		if !slices.ContainsFunc(s.h.State().Audit, func(e cluster.Entry) bool {
@@ -191,14 +191,14 @@ func TestAgents(t *testing.T) {
 	})
 
 	t.Run("Rights", func(t *testing.T) {
-		refusedWith(t, remote.RightDenied, `"decrypt"`)(signs.decrypt(oaep))
-		refusedWith(t, remote.RightDenied, `"sign"`)(decrypts.sign(good))
-		stranger := agent{remotetest.NewClient(t), both.conn}
-		refusedWith(t, remote.WrongPIN, "")(stranger.sign(good))
-		refusedWith(t, remote.WrongPIN, "")(stranger.decrypt(oaep))
+		refusedWith(t, p11client.RightDenied, `"decrypt"`)(signs.decrypt(oaep))
+		refusedWith(t, p11client.RightDenied, `"sign"`)(decrypts.sign(good))
+		stranger := agent{p11clienttest.NewClient(t), both.conn}
+		refusedWith(t, p11client.WrongPIN, "")(stranger.sign(good))
+		refusedWith(t, p11client.WrongPIN, "")(stranger.decrypt(oaep))
 
-		long := remote.Sign{Key: ref["mail"], Scheme: remote.RSAPKCS1, Data: data(mostDigestInfo + 1)}
-		refusedWith(t, remote.RightDenied, "only digests")(signs.sign(long))
+		long := p11client.Sign{Key: ref["mail"], Scheme: p11client.RSAPKCS1, Data: data(mostDigestInfo + 1)}
+		refusedWith(t, p11client.RightDenied, "only digests")(signs.sign(long))
 		if _, err := both.sign(long); err != nil {
 			t.Errorf("a client that may decrypt: %v", err)
 		}
@@ -236,9 +236,9 @@ func TestAgents(t *testing.T) {
 	})
 
 	t.Run("Keys", func(t *testing.T) {
-		with := func(key string) remote.Sign { r := good; r.Key = key; return r }
+		with := func(key string) p11client.Sign { r := good; r.Key = key; return r }
 		for _, name := range []string{"", "p256", ref[identity.TransportID]} {
-			refusedWith(t, remote.NoKey, "no private key")(signs.sign(with(name)))
+			refusedWith(t, p11client.NoKey, "no private key")(signs.sign(with(name)))
 		}
 		s.Temporary = func(c cluster.SigningClient, fingerprint string) (hsm.Key, bool) {
 			key := keys["p256"]
@@ -250,37 +250,37 @@ func TestAgents(t *testing.T) {
 		if _, err := signs.sign(with("temporary")); err != nil {
 			t.Errorf("a temporary key: %v", err)
 		}
-		refusedWith(t, remote.NoKey, "")(both.sign(with("temporary")))
-		refusedWith(t, remote.Unavailable, "not valid")(signs.sign(with("replaced")))
+		refusedWith(t, p11client.NoKey, "")(both.sign(with("temporary")))
+		refusedWith(t, p11client.Unavailable, "not valid")(signs.sign(with("replaced")))
 		s.Temporary = nil
 
 		state := *s.h.State()
 		client, master := state.SigningClients["signs"], state.Keys["code"]["node1"].Keys[ref["master"]]
 		before := MayUse(&state, client, master)
 		state.Escrow.Masters = map[string]cluster.MasterKey{ref["master"]: {Slot: "code"}}
-		if after := MayUse(&state, client, master); before != nil || remote.CodeOf(ForAgent(after)) != remote.UseDenied {
+		if after := MayUse(&state, client, master); before != nil || p11client.CodeOf(ForAgent(after)) != p11client.UseDenied {
 			t.Errorf("a key that becomes a master escrow key: %v, then %v", before, after)
 		}
 	})
 
 	t.Run("Random", func(t *testing.T) {
 		random := func(n int) ([]byte, error) {
-			d, err := remote.OpRandom.Call(signs.conn, nil, remote.Random{Length: n})
+			d, err := p11client.OpRandom.Call(signs.conn, nil, p11client.Random{Length: n})
 			return d.Bytes, err
 		}
-		if got, err := random(remote.MaxRandom); err != nil || len(got) != remote.MaxRandom || bytes.Count(got, got[:16]) != 1 {
+		if got, err := random(p11client.MaxRandom); err != nil || len(got) != p11client.MaxRandom || bytes.Count(got, got[:16]) != 1 {
 			t.Errorf("%d bytes, %v", len(got), err)
 		}
-		refusedWith(t, remote.Invalid, "1 to 32768")(random(0))
-		refusedWith(t, remote.Invalid, "1 to 32768")(random(remote.MaxRandom + 1))
+		refusedWith(t, p11client.Invalid, "1 to 32768")(random(0))
+		refusedWith(t, p11client.Invalid, "1 to 32768")(random(p11client.MaxRandom + 1))
 		s.closed = true
-		refusedWith(t, remote.SlotClosed, "activate it")(random(1))
+		refusedWith(t, p11client.SlotClosed, "activate it")(random(1))
 		s.closed = false
 	})
 
 	t.Run("Node", func(t *testing.T) {
 		s.closed = true
-		refusedWith(t, remote.SlotClosed, "activate it")(signs.sign(good))
+		refusedWith(t, p11client.SlotClosed, "activate it")(signs.sign(good))
 		s.closed = false
 		if err := s.token.Module().Restart(t.Context()); err != nil {
 			t.Fatal(err)
@@ -292,7 +292,7 @@ func TestAgents(t *testing.T) {
 		if err := errors.Join(err, s.token.Destroy(t.Context(), now)); err != nil {
 			t.Fatal(err)
 		}
-		refusedWith(t, remote.NoKey, "does not have the key")(signs.sign(good))
+		refusedWith(t, p11client.NoKey, "does not have the key")(signs.sign(good))
 	})
 }
 
@@ -326,13 +326,13 @@ func TestKeyAttributes(t *testing.T) {
 		t.Fatal(err)
 	}
 	digest := make([]byte, 32)
-	pkcs1 := remote.Sign{Scheme: remote.RSAPKCS1, Data: hsm.DigestInfo(crypto.SHA256, digest)}
-	pss := remote.Sign{Scheme: remote.RSAPSS, Data: digest, Hash: crypto.SHA256, Salt: 32}
-	unsalted := remote.Sign{Scheme: remote.RSAPSS, Data: digest, Hash: crypto.SHA256}
+	pkcs1 := p11client.Sign{Scheme: p11client.RSAPKCS1, Data: hsm.DigestInfo(crypto.SHA256, digest)}
+	pss := p11client.Sign{Scheme: p11client.RSAPSS, Data: digest, Hash: crypto.SHA256, Salt: 32}
+	unsalted := p11client.Sign{Scheme: p11client.RSAPSS, Data: digest, Hash: crypto.SHA256}
 	const onlyPSS = 0x0D
 	for _, c := range []struct {
 		key  hsm.Key
-		r    remote.Sign
+		r    p11client.Sign
 		says string // empty: it signs
 	}{
 		{hsm.Key{AlwaysAuth: true}, pss, "asks for its code"},

@@ -13,23 +13,23 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/remote"
+	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-func (s *Signing) hello(ctx context.Context, c remote.Caller, _ remote.None) (remote.Welcome, error) {
+func (s *Signing) hello(ctx context.Context, c p11client.Caller, _ p11client.None) (p11client.Welcome, error) {
 	client, err := s.Identify(c)
 	if err != nil {
-		return remote.Welcome{}, err
+		return p11client.Welcome{}, err
 	}
 	return s.welcome(ctx, client), nil
 }
 
-func (s *Signing) welcome(ctx context.Context, c cluster.SigningClient) remote.Welcome {
+func (s *Signing) welcome(ctx context.Context, c cluster.SigningClient) p11client.Welcome {
 	state := s.h.State()
-	w := remote.Welcome{Client: c.Name, Cluster: state.Cluster.Name, Slot: c.Slot, Until: c.Until, Nodes: nodesFor(state, c.Slot),
+	w := p11client.Welcome{Client: c.Name, Cluster: state.Cluster.Name, Slot: c.Slot, Until: c.Until, Nodes: nodesFor(state, c.Slot),
 		Index: state.Index, Current: inContact(s.h.Cluster.Status()), Node: s.h.Name()}
 	for _, right := range c.Granted() {
-		w.Rights = append(w.Rights, remote.Right(right))
+		w.Rights = append(w.Rights, p11client.Right(right))
 	}
 	if err := s.usable(ctx, c.Slot); err != nil {
 		w.Problem = err.Error()
@@ -67,11 +67,11 @@ func inContact(s cluster.Status) bool {
 }
 
 // nodesFor lists the members that a client can connect to, by name.
-func nodesFor(s *cluster.State, slot string) (nodes []remote.Node) {
+func nodesFor(s *cluster.State, slot string) (nodes []p11client.Node) {
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := s.Nodes[name]
 		_, seated := s.Slots[slot].Seats[name]
-		node := remote.Node{Name: name, Address: addressOf(n), Keys: []string{n.Key}, HasSlot: seated}
+		node := p11client.Node{Name: name, Address: addressOf(n), Keys: []string{n.Key}, HasSlot: seated}
 		if n.Changing {
 			node.Keys = append(node.Keys, n.Past[len(n.Past)-1].Key)
 		}

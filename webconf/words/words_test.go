@@ -46,7 +46,7 @@ func nodeActs(t *testing.T) (names []string) {
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatal(err)
 	}
-	objects, _ := filepath.Glob("../../internal/remote/objects/*.go") // the pattern is valid
+	objects, _ := filepath.Glob("../../internal/p11client/objects/*.go") // the pattern is valid
 	parts = append(append(parts, objects...), "../../internal/cards/cards.go")
 	texts := map[string]string{} // constants
 	var given []ast.Expr

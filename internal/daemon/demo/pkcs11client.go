@@ -14,9 +14,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/remote"
-	"github.com/keyferry/keyferry/internal/remote/agent"
-	"github.com/keyferry/keyferry/internal/remote/cryptoki"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/internal/p11client/cryptoki"
 	"github.com/keyferry/keyferry/node/signing"
 )
 
@@ -84,10 +84,10 @@ var errNoClient = errors.New("the demo has no PKCS#11 client")
 // enroll adds the client and enrolls it. After an interruption it starts again with a new code.
 func (c *Cluster) enroll(ctx context.Context, dir string) error {
 	first := c.Nodes[0].api.api
-	rights := []string{string(remote.RightSign), string(remote.RightDecrypt), string(remote.RightCreate), string(remote.RightCertificates),
-		string(remote.RightRename), string(remote.RightDelete)}
+	rights := []string{string(p11client.RightSign), string(p11client.RightDecrypt), string(p11client.RightCreate), string(p11client.RightCertificates),
+		string(p11client.RightRename), string(p11client.RightDelete)}
 	if c.opts.Sync != cluster.Automatic {
-		rights = append(rights, string(remote.RightSingleCopies))
+		rights = append(rights, string(p11client.RightSingleCopies))
 	}
 	clients, err := api.ListSigningClients.Call(ctx, first, api.Page{})
 	if err != nil {
@@ -102,7 +102,7 @@ func (c *Cluster) enroll(ctx context.Context, dir string) error {
 	if err != nil { // an earlier demo may have policies
 		return fmt.Errorf("%w: %w", errNoClient, err)
 	}
-	code, err := remote.ParseEnrollmentCode(added.EnrollmentCode)
+	code, err := p11client.ParseEnrollmentCode(added.EnrollmentCode)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func startAgent(dir string) (*pkcs11Client, error) {
 		defer close(p.ended)
 		defer file.Close()
 		p.err = agent.Run(ctx, agent.Config{Dir: dir, Socket: p.socket, Log: log, Refuse: cryptoki.Refuse,
-			Token: func(slot remote.Slot) agent.Handler { return cryptoki.New(slot, log).Serve }})
+			Token: func(slot p11client.Slot) agent.Handler { return cryptoki.New(slot, log).Serve }})
 		if p.err == nil {
 			os.RemoveAll(sockets)
 		}

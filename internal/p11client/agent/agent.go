@@ -1,0 +1,213 @@
+// Package agent is the service on a PKCS#11 client's machine. It holds the client's credentials, keeps them current, and decides which
+// local programs it serves.
+package agent
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/failover"
+)
+
+// Where the package keeps things.
+const (
+	DefaultDir    = "/var/lib/keyferry-client"
+	DefaultSocket = "/run/keyferry-client/agent.sock"
+)
+
+const (
+	lookEvery = time.Second                       // for a new enrollment
+	drainFor  = failover.Patience + 5*time.Second // for calls in flight
+)
+
+// A Handler answers one connection of the module until it ends.
+type Handler func(context.Context, net.Conn) error
+
+// Config says how an agent runs.
+type Config struct {
+	Dir, Socket string
+	Allowed     Allowed
+	Addresses   map[string]string // by the name of a node: tried before the address that it advertises
+	Log         *slog.Logger
+	Token       func(p11client.Slot) Handler
+	Refuse      func(net.Conn) // tells the module that it gets no token
+
+	dial failover.Dialer // for tests
+}
+
+type agent struct {
+	Config
+	open    census
+	work    sync.WaitGroup
+	refused sync.Map // when the refusal of each user was last logged
+
+	mu      sync.Mutex
+	service *service
+	file    fs.FileInfo // of the enrollment, when it was last read
+	damaged error       // why it could not be read
+}
+
+// A service is what the agent offers with one enrollment, or without any.
+type service struct {
+	*client
+	secret  []byte // nil if not enrolled
+	handler Handler
+	calls   sync.WaitGroup  // the connections that use it
+	open    context.Context // ends when no further call should start
+	life    context.Context // ends when calls in flight must stop
+	retire  context.CancelFunc
+}
+
+// Run serves until ctx ends, and then finishes the calls in flight. It needs neither an enrollment nor a node to start.
+func Run(ctx context.Context, config Config) error {
+	listeners, err := listen(config.Socket, statusSocket(config.Socket))
+	if err != nil {
+		return err
+	}
+	a := &agent{Config: config}
+	a.look()
+	var accepting sync.WaitGroup
+	accepting.Go(func() { a.accept(listeners[0], a.serveModule) })
+	accepting.Go(func() { a.accept(listeners[1], a.serveStatus) })
+	notify(a.Log, "READY=1")
+	for ctx.Err() == nil {
+		select {
+		case <-time.After(lookEvery):
+			a.look()
+		case <-ctx.Done():
+		}
+	}
+	notify(a.Log, "STOPPING=1\nSTATUS=Stopping")
+	for _, ln := range listeners {
+		ln.Close()
+	}
+	accepting.Wait()
+	a.service.retire()
+	a.work.Wait()
+	a.Log.Info("the agent has stopped")
+	return nil
+}
+
+func (a *agent) look() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.lookLocked()
+}
+
+// lookLocked starts a new service if the enrollment has been created, replaced or removed.
+func (a *agent) lookLocked() {
+	dir := store(a.Dir)
+	file, err := os.Stat(dir.path(enrollmentFile))
+	if err == nil && a.damaged == nil && a.file != nil && os.SameFile(file, a.file) && file.ModTime().Equal(a.file.ModTime()) {
+		return
+	}
+	a.file = file
+	e, err := dir.enrollment()
+	if err != nil {
+		e = enrollment{}
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	if err != nil && a.damaged == nil {
+		a.Log.Error("the enrollment cannot be used", "error", err)
+	}
+	a.damaged = err
+	if a.service != nil {
+		if err != nil || bytes.Equal(a.service.secret, e.Secret) {
+			return // what is in memory still works
+		}
+		a.service.retire()
+	}
+	a.service = a.start(e)
+}
+
+func (a *agent) start(e enrollment) *service {
+	s := &service{client: newClient(a.Config, e), secret: e.Secret}
+	s.handler = a.Token(s.slot)
+	life, end := context.WithCancel(context.Background())
+	s.life = life
+	s.open, s.retire = context.WithCancel(life)
+	status := `Not enrolled: run "keyferry-client enroll".`
+	if e.Secret != nil {
+		status = fmt.Sprintf(`Client %s of the cluster %s. For problems, run "keyferry-client status".`, e.Client, e.Cluster)
+		a.Log.Info("the agent is serving", "socket", a.Socket, "client", e.Client, "cluster", e.Cluster, "token", e.Slot)
+		a.work.Go(func() { s.keepRenewing(s.open) })
+	} else {
+		a.Log.Info("the agent is waiting for an enrollment", "socket", a.Socket, "dir", a.Dir)
+	}
+	notify(a.Log, "STATUS="+status)
+	a.work.Go(func() {
+		<-s.open.Done()
+		defer time.AfterFunc(drainFor, end).Stop()
+		s.calls.Wait()
+		end()
+		s.slot.Close()
+	})
+	return s
+}
+
+// accept serves the connections of a listener until it is closed.
+func (a *agent) accept(ln net.Listener, serve func(context.Context, *service, *net.UnixConn, caller)) {
+	for {
+		accepted, err := ln.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		} else if err != nil {
+			a.Log.Warn("a connection cannot be accepted", "error", err)
+			time.Sleep(100 * time.Millisecond)
+			continue
+		}
+		conn := accepted.(*net.UnixConn)
+		who, err := callerOf(conn)
+		if err != nil {
+			conn.Close()
+			continue
+		}
+		if !a.open.enter(who.user) {
+			a.refuse(who, "too many connections are open")
+			conn.Close()
+			continue
+		}
+		a.mu.Lock()
+		a.lookLocked() // a program may start right after the enrollment
+		s := a.service
+		s.calls.Add(1)
+		a.mu.Unlock()
+		go func() {
+			defer s.calls.Done()
+			defer a.open.leave(who.user)
+			defer conn.Close()
+			// What has been sent is still read and answered. The module's next call fails to be sent, so it connects again.
+			defer context.AfterFunc(s.open, func() { conn.CloseRead() })()
+			defer context.AfterFunc(s.life, func() { conn.Close() })()
+			serve(failover.WithUser(s.life, who.user), s, conn, who)
+		}()
+	}
+}
+
+func (a *agent) serveModule(ctx context.Context, s *service, conn *net.UnixConn, who caller) {
+	if !a.Allowed.has(who) {
+		a.refuse(who, "neither --allow-user nor --allow-group names it")
+		a.Refuse(conn)
+	} else if err := s.handler(ctx, conn); err != nil {
+		a.Log.Debug("a connection of the module has ended", "uid", who.user, "error", err)
+	}
+}
+
+// refuse logs at most one refusal a minute for each user.
+func (a *agent) refuse(who caller, reason string) {
+	if last, ok := a.refused.Load(who.user); !ok || time.Since(last.(time.Time)) > time.Minute {
+		a.refused.Store(who.user, time.Now())
+		a.Log.Warn("a user is refused", "uid", who.user, "reason", reason)
+	}
+}

@@ -1,0 +1,163 @@
+package agent
+
+import (
+	"context"
+	"crypto/x509"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/failover"
+)
+
+const (
+	// indexHolds is how long a lower index is ignored after a node has confirmed the known one. After that, the cluster has been
+	// restored and counts from the start: a node in contact with a majority is not behind for so long.
+	indexHolds = time.Minute
+
+	renewEvery = time.Hour // how often the age of the certificate is checked
+	renewRetry = time.Minute
+)
+
+// A client is one enrollment at work. It keeps the enrollment up to date.
+type client struct {
+	dir       store
+	log       *slog.Logger
+	addresses map[string]string // see Config
+	slot      *failover.Slot
+
+	mu        sync.Mutex
+	state     enrollment
+	confirmed time.Time // when a node has last had state.Index or more
+	unsaved   error     // why state is not stored
+	unrenewed error     // why the last renewal has failed
+}
+
+func newClient(config Config, e enrollment) *client {
+	c := &client{dir: store(config.Dir), log: config.Log, addresses: config.Addresses, state: e, confirmed: time.Now()}
+	c.mu.Lock() // heard may run at once
+	defer c.mu.Unlock()
+	c.slot = failover.New(failover.Config{Secret: e.Secret, Log: c.log, Heard: c.heard, Dial: config.dial}, c.known())
+	return c
+}
+
+// known needs c.mu.
+func (c *client) known() failover.Client {
+	addresses := map[string]string{}
+	maps.Copy(addresses, c.state.Addresses)
+	maps.Copy(addresses, c.addresses)
+	return failover.Client{Welcome: c.state.welcome(), Certificate: c.state.Certificate.tls(), Previous: c.state.Previous.tls(), Addresses: addresses}
+}
+
+// heard learns of nodes and rights from a node whose state can be trusted to be the latest.
+func (c *client) heard(w p11client.Welcome) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !w.Current || len(w.Nodes) == 0 || w.Index < c.state.Index && time.Since(c.confirmed) < indexHolds {
+		return
+	}
+	old := c.state.welcome()
+	c.confirmed = time.Now()
+	c.state.learn(w)
+	if !same(old, w) {
+		var names []string
+		for _, n := range w.Nodes {
+			names = append(names, n.Name+"="+n.Address)
+		}
+		c.log.Info("the client or its cluster has changed", "nodes", names, "rights", w.Rights)
+		c.slot.Update(c.known())
+	} else if c.unsaved == nil && w.Index >= old.Index {
+		return
+	}
+	err := c.dir.update(c.state)
+	if err != nil && c.unsaved == nil {
+		c.log.Error("what has changed cannot be stored", "error", err)
+	}
+	c.unsaved = err
+}
+
+func same(a, b p11client.Welcome) bool {
+	return a.Client == b.Client && a.Cluster == b.Cluster && a.Slot == b.Slot && a.Until.Equal(b.Until) && slices.Equal(a.Rights, b.Rights) &&
+		slices.EqualFunc(a.Nodes, b.Nodes, func(a, b p11client.Node) bool {
+			return a.Name == b.Name && a.Address == b.Address && a.HasSlot == b.HasSlot && slices.Equal(a.Keys, b.Keys)
+		})
+}
+
+// due reports whether a third of a certificate's life has passed. The rest is how long the machine may be switched off.
+func due(c *x509.Certificate) bool { return time.Since(c.NotBefore) >= c.NotAfter.Sub(c.NotBefore)/3 }
+
+// keepRenewing runs until ctx ends.
+func (c *client) keepRenewing(ctx context.Context) {
+	for {
+		wait := renewEvery
+		err := c.renewIfNeeded(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		c.mu.Lock()
+		if err != nil {
+			if wait = renewRetry; c.unrenewed == nil {
+				c.log.Warn("the certificate cannot be renewed yet", "expires", c.state.Certificate.Leaf.NotAfter, "error", err)
+			}
+		}
+		c.unrenewed = err
+		c.mu.Unlock()
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *client) renewIfNeeded(ctx context.Context) error {
+	c.mu.Lock()
+	e := c.state
+	c.mu.Unlock()
+	if e.Next == nil && !due(e.Certificate.Leaf) && (e.Previous == nil || !c.forgotten(ctx)) {
+		return nil
+	}
+	// The next key is stored before a node hears of it, and the current one stays valid, so a crash at any point does no harm.
+	next := e.Next
+	if next == nil || due(next.Leaf) {
+		var err error
+		if next, err = newCredential(); err != nil {
+			return err
+		}
+		if err := c.change(func(e *enrollment) { e.Next = next }); err != nil {
+			return err
+		}
+	}
+	accepted, err := c.slot.Renew(ctx, next.tls())
+	if err != nil {
+		return err
+	}
+	if err := c.change(func(e *enrollment) { e.Certificate, e.Previous, e.Next = next, (*credential)(accepted), nil }); err != nil {
+		return err
+	}
+	c.log.Info("the certificate is renewed", "expires", next.Leaf.NotAfter)
+	return nil
+}
+
+// forgotten reports whether the cluster knows only the previous certificate, as after a restore.
+func (c *client) forgotten(ctx context.Context) bool {
+	current := slices.DeleteFunc(c.slot.Probe(ctx), func(n failover.NodeState) bool { return !n.Welcome.Current })
+	return len(current) > 0 && !slices.ContainsFunc(current, func(n failover.NodeState) bool { return !n.Previous })
+}
+
+// change stores a change of the enrollment, and only then uses it.
+func (c *client) change(f func(*enrollment)) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.state
+	f(&e)
+	if err := c.dir.update(e); err != nil {
+		return err
+	}
+	c.state, c.unsaved = e, nil
+	c.slot.Update(c.known())
+	return nil
+}

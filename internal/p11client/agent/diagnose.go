@@ -1,0 +1,249 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"crypto/x509"
+	"errors"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/failover"
+)
+
+// expiresSoon is when the end of a client is announced.
+const expiresSoon = 30 * 24 * time.Hour
+
+const whichKeys = "A client sees only the keys and purposes (ca, ocsp, other) that a crypto officer has given it."
+
+// diagnose fills a report. It stops at the first step that fails, since later ones would only repeat that.
+func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
+	r.Failures = c.slot.Failures()
+	nodes := c.slot.Probe(ctx)
+	for _, n := range nodes {
+		c.heard(n.Welcome)
+	}
+	c.mu.Lock()
+	e, unsaved, unrenewed := c.state, c.unsaved, c.unrenewed
+	c.mu.Unlock()
+	r.judge(e, nodes, time.Now())
+	if unrenewed != nil {
+		r.warn("not_renewed", "The certificate cannot be renewed, and expires on %s: %v.", e.Certificate.Leaf.NotAfter.Format(time.DateOnly), unrenewed)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.addresses)) {
+		if !slices.ContainsFunc(e.Nodes, func(n p11client.Node) bool { return n.Name == name }) {
+			r.warn("unknown_node", "The agent has an --address for %s, and the cluster has no node of that name.", name)
+		}
+	}
+	if unsaved != nil {
+		r.warn("not_stored", "Changes of the cluster will be forgotten at a restart: %v.", unsaved)
+	}
+	if len(r.Problems) > 0 {
+		return
+	}
+	objects, err := c.slot.Objects(ctx)
+	if err != nil {
+		r.problem("no_listing", "The keys cannot be listed: %v.", err)
+		return
+	}
+	keys := namedKeys(objects.All)
+	r.judgeKeys(e.welcome(), keys)
+	if check.PIN == nil {
+		return
+	}
+	proof, err := c.slot.Login(ctx, check.PIN)
+	if p11client.CodeOf(err) == p11client.WrongPIN {
+		r.problem("wrong_pin", `The PIN is wrong. If it is lost, run "sudo keyferry-client enroll --replace" with a new code.`)
+	} else if err != nil {
+		r.problem("no_login", "The PIN cannot be checked: %v.", err)
+	}
+	if r.PINAccepted = err == nil; !r.PINAccepted || check.Sign == "" {
+		return
+	}
+	i := slices.IndexFunc(keys, func(o p11client.Object) bool {
+		return o.Label == check.Sign || len(check.Sign) >= shortFingerprint && strings.HasPrefix(o.Ref, check.Sign)
+	})
+	if i < 0 {
+		r.problem("no_such_key", "This client has no private key %q. %s", check.Sign, whichKeys)
+	} else if err := testSignature(ctx, c.slot, proof, keys[i]); err != nil {
+		r.problem("no_signature", "The test signature with %q has failed: %v.", check.Sign, err)
+	} else {
+		r.Works = true
+	}
+}
+
+// shortFingerprint is how many digits "keyferry coverage" shows.
+const shortFingerprint = 16
+
+// namedKeys returns the private keys. One without a label gets that of its certificate, as in Java and in the console.
+func namedKeys(all []p11client.Object) (keys []p11client.Object) {
+	aliases := map[string]string{}
+	for _, o := range all {
+		if o.Class == p11client.Certificate && len(o.ID) > 0 {
+			aliases[string(o.ID)] = cmp.Or(aliases[string(o.ID)], o.Label)
+		}
+	}
+	for _, o := range all {
+		if o.Class == p11client.PrivateKey {
+			o.Label = cmp.Or(o.Label, aliases[string(o.ID)])
+			keys = append(keys, o)
+		}
+	}
+	return keys
+}
+
+// judge describes the client and its nodes.
+func (r *Report) judge(e enrollment, nodes []failover.NodeState, now time.Time) {
+	leaf := e.Certificate.Leaf
+	r.Client, r.Cluster, r.Token, r.Rights, r.Expires, r.CertificateExpires = e.Client, e.Cluster, e.Slot, e.Rights, e.Until, leaf.NotAfter
+	var ready, welcoming, current int
+	var refusal, clock error
+	var troubled []NodeReport
+	for _, n := range nodes {
+		report := describe(n, slices.ContainsFunc(e.Nodes, func(m p11client.Node) bool { return m.Name == n.Name && m.HasSlot }))
+		r.Nodes = append(r.Nodes, report)
+		switch report.State {
+		case NodeReady:
+			ready++
+		case NodeRefuses:
+			refusal = n.Err
+			fallthrough
+		case NodeUnreachable, NodeUnavailable:
+			troubled = append(troubled, report)
+		}
+		if n.Err == nil {
+			welcoming++
+		}
+		if n.Welcome.Current {
+			current++
+		}
+		if errors.Is(n.Err, p11client.ErrClock) {
+			clock = n.Err
+		}
+	}
+
+	// Only a node in contact with a majority can show that another's refusal is out of date.
+	refused := refusal != nil && current == 0
+	const again = `get a new code from the console, and run "sudo keyferry-client enroll --replace"`
+	switch code := p11client.CodeOf(refusal); {
+	case refused && now.After(leaf.NotAfter):
+		r.problem("certificate_expired", "The certificate of this machine expired on %s. If the clock is right, %s.", leaf.NotAfter.Format(time.DateOnly), again)
+	case refused && code == p11client.UnknownClient:
+		r.problem("revoked", "The cluster does not know this client: %v. To use it again, %s.", refusal, again)
+	case refused:
+		r.problem(string(code), "The cluster refuses this client: %v.", refusal)
+	}
+	if clock != nil && ready == 0 {
+		r.problem("clock", "The clock of this machine or of the nodes is wrong. It is %s here.", now.UTC().Format(time.RFC3339))
+	} else if now.Before(leaf.NotBefore) {
+		r.warn("clock", "The clock of this machine is probably wrong: it is %s here, which is before its certificate was created.", now.UTC().Format(time.RFC3339))
+	}
+	if refused {
+		return
+	}
+
+	add := r.warn
+	if ready == 0 {
+		add = r.problem
+	}
+	for _, n := range troubled {
+		switch n.State {
+		case NodeUnreachable:
+			add("node_unreachable", "The node %s cannot be reached: %s.", n.Name, n.Detail)
+		case NodeRefuses:
+			add("node_behind", "The node %s refuses this client, and is probably behind: %s.", n.Name, n.Detail)
+		default:
+			add("slot_unavailable", "The node %s cannot use the slot: %s.", n.Name, n.Detail)
+		}
+	}
+	switch {
+	case ready == 0 && len(troubled) == 0:
+		r.problem("no_slot", "No node has the slot %s.", e.Slot)
+	case ready == 1:
+		r.warn("one_node", "Only one node can use the slot, so programs fail with it.")
+	}
+	if welcoming > 0 && current == 0 {
+		r.warn("no_majority", "No node that answers is in contact with a majority. Keys can be used, but not created or changed.")
+	}
+	if !e.Until.IsZero() && e.Until.Sub(now) < expiresSoon {
+		r.warn("expires_soon", "This client expires on %s.", e.Until.Format(time.DateOnly))
+	}
+}
+
+func describe(n failover.NodeState, hasSlot bool) NodeReport {
+	r := NodeReport{Name: n.Name, Address: n.Address, State: NodeReady}
+	answer, answered := errors.AsType[*p11client.Error](n.Err)
+	switch {
+	case answered && !answer.Code.Local():
+		r.State, r.Detail = NodeRefuses, answer.Message
+	case answered:
+		r.State, r.Detail = NodeUnavailable, answer.Message
+	case n.Err != nil:
+		r.State, r.Detail = NodeUnreachable, n.Err.Error()
+	case !hasSlot:
+		r.State = NodeWithoutSlot
+	case n.Welcome.Problem != "":
+		r.State, r.Detail = NodeUnavailable, n.Welcome.Problem
+	}
+	return r
+}
+
+func (r *Report) judgeKeys(w p11client.Welcome, keys []p11client.Object) {
+	usable := false
+	for _, k := range keys {
+		r.Keys = append(r.Keys, cmp.Or(k.Label, k.Ref))
+		usable = usable || k.Usage&p11client.UseSign != 0 && w.May(p11client.RightSign) || k.Usage&p11client.UseDecrypt != 0 && w.May(p11client.RightDecrypt)
+	}
+	slices.Sort(r.Keys)
+	switch {
+	case usable:
+	case !w.May(p11client.RightSign) && !w.May(p11client.RightDecrypt):
+		r.problem("no_right", "This client may neither sign nor decrypt. A crypto officer can grant that.")
+	case w.May(p11client.RightCreate) || w.May(p11client.RightSingleCopies):
+		r.warn("no_key", "This client has no key that it can use yet. It may create one.")
+	default:
+		r.problem("no_key", "This client has no key of the slot %s that it can use. %s", w.Slot, whichKeys)
+	}
+}
+
+// sha256Prefix starts a DigestInfo (RFC 8017, 9.2).
+const sha256Prefix = "\x30\x31\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02\x01\x05\x00\x04\x20"
+
+// testSignature signs a text that has no other use, and verifies the result.
+func testSignature(ctx context.Context, slot p11client.Slot, proof p11client.Proof, key p11client.Object) error {
+	message := []byte("Test signature of keyferry-client status " + rand.Text())
+	digest := sha256.Sum256(message)
+	request := p11client.Sign{Key: key.Ref}
+	var valid func(signature []byte) bool
+	public, _ := x509.ParsePKIXPublicKey(key.Value)
+	switch public := public.(type) {
+	case *rsa.PublicKey:
+		request.Scheme, request.Data = p11client.RSAPKCS1, append([]byte(sha256Prefix), digest[:]...)
+		valid = func(s []byte) bool { return rsa.VerifyPKCS1v15(public, crypto.SHA256, digest[:], s) == nil }
+	case *ecdsa.PublicKey:
+		request.Scheme, request.Data = p11client.ECDSA, digest[:]
+		valid = func(s []byte) bool {
+			return ecdsa.Verify(public, digest[:], new(big.Int).SetBytes(s[:len(s)/2]), new(big.Int).SetBytes(s[len(s)/2:]))
+		}
+	case ed25519.PublicKey:
+		request.Scheme, request.Data = p11client.EdDSA, message
+		valid = func(s []byte) bool { return ed25519.Verify(public, message, s) }
+	default:
+		return errors.New("this command can only verify RSA, Ed25519 and ECDSA on NIST curves")
+	}
+	signature, err := slot.Sign(ctx, proof, request)
+	if err == nil && !valid(signature) {
+		return errors.New("the signature does not match the public key")
+	}
+	return err
+}

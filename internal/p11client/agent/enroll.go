@@ -1,0 +1,177 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/failover"
+	"golang.org/x/sys/unix"
+)
+
+// Limits of a PIN, in bytes. libp11 takes no longer one.
+const (
+	MinPIN = 8
+	MaxPIN = 31
+)
+
+const enrollTimeout = 30 * time.Second
+
+// An Enrollment makes this machine a client.
+type Enrollment struct {
+	Dir     string
+	Address string // of the node, instead of the one in the code
+	PIN     string // generated if empty
+	Replace bool
+
+	dial failover.Dialer // for tests
+}
+
+// Enrolled is the result of an Enrollment.
+type Enrolled struct {
+	p11client.Welcome
+	PIN      string // if it was generated
+	Replaced string // the name of the client that this machine was before
+}
+
+// pending is what an enrollment needs to be repeated after a crash or a lost reply.
+type pending struct {
+	Code        string      `json:"code_sha256"`
+	Secret      []byte      `json:"secret"`
+	Certificate *credential `json:"certificate"`
+	PIN         string      `json:"pin,omitempty"` // a generated one, until it has been shown
+}
+
+// Check returns what would keep Run from working with any code, so that nobody is asked for one in vain.
+func (o Enrollment) Check() error {
+	if o.PIN != "" && (len(o.PIN) < MinPIN || len(o.PIN) > MaxPIN) {
+		return fmt.Errorf("the PIN has %d bytes, and needs %d to %d", len(o.PIN), MinPIN, MaxPIN)
+	}
+	if _, _, err := net.SplitHostPort(o.Address); err != nil && o.Address != "" {
+		return fmt.Errorf("%q is not an address like hsm1.example.com:443", o.Address)
+	}
+	err := os.MkdirAll(o.Dir, 0o700)
+	if err == nil {
+		err = unix.Access(o.Dir, unix.R_OK|unix.W_OK|unix.X_OK)
+	}
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("this user may not write to %s: use sudo", o.Dir)
+	} else if err != nil {
+		return fmt.Errorf("%s cannot be used: %w", o.Dir, err)
+	}
+	if _, err := os.Lstat(store(o.Dir).path(pendingFile)); err == nil {
+		return nil // the code decides whether this repeats an attempt
+	}
+	_, err = o.replaces(nil)
+	return err
+}
+
+// replaces returns the client that the enrollment with a secret would replace, or an error if it may not.
+func (o Enrollment) replaces(secret []byte) (string, error) {
+	old, err := store(o.Dir).enrollment()
+	switch {
+	case errors.Is(err, fs.ErrNotExist) || err == nil && string(old.Secret) == string(secret):
+		return "", nil
+	case o.Replace:
+		return old.Client, nil
+	case err != nil:
+		return "", fmt.Errorf("%w; to enroll again, add --replace", err)
+	}
+	return "", fmt.Errorf("this machine is already the client %s of the cluster %s; to enroll again, add --replace", old.Client, old.Cluster)
+}
+
+// Run enrolls with a code, and passes the result to show. Until show has succeeded, Run can be repeated with the same code. An
+// earlier enrollment stays in place until the node has accepted the new one.
+func (o Enrollment) Run(ctx context.Context, code p11client.EnrollmentCode, show func(Enrolled) error) error {
+	if err := o.Check(); err != nil {
+		return err
+	}
+	dir := store(o.Dir)
+	unlock, err := dir.lock()
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	p, err := o.prepare(code)
+	if err != nil {
+		return err
+	}
+	var result Enrolled
+	if result.Replaced, err = o.replaces(p.Secret); err != nil {
+		return err
+	}
+	if err := save(dir, pendingFile, p); err != nil {
+		return err
+	}
+	node := code.Node()
+	node.Address = cmp.Or(o.Address, node.Address)
+	if result.Welcome, err = o.ask(ctx, node, code, p, p11client.NewProof(p.Secret, []byte(cmp.Or(o.PIN, p.PIN)))); err != nil {
+		return err
+	}
+	e := enrollment{Secret: p.Secret, Certificate: p.Certificate, Addresses: map[string]string{result.Node: node.Address}}
+	e.learn(result.Welcome)
+	if err := save(dir, enrollmentFile, e); err != nil {
+		return fmt.Errorf("%w; repeat the command with the same code", err)
+	}
+	if o.PIN == "" {
+		result.PIN = p.PIN
+	}
+	if err := show(result); err != nil {
+		return fmt.Errorf("%w; repeat the command with the same code", err)
+	}
+	return os.Remove(dir.path(pendingFile))
+}
+
+// prepare returns the credentials of an earlier attempt with the code, or new ones.
+func (o Enrollment) prepare(code p11client.EnrollmentCode) (pending, error) {
+	sum := sha256.Sum256(code.Secret[:])
+	p, err := load[pending](store(o.Dir), pendingFile)
+	if err != nil || p.Code != hex.EncodeToString(sum[:]) || p.Certificate == nil {
+		p = pending{Code: hex.EncodeToString(sum[:]), Secret: make([]byte, 32)}
+		rand.Read(p.Secret)
+		if p.Certificate, err = newCredential(); err != nil {
+			return p, err
+		}
+	}
+	if o.PIN == "" && p.PIN == "" {
+		p.PIN = rand.Text() // 26 letters and digits, which need no quoting in a PKCS#11 URI
+	}
+	return p, nil
+}
+
+func (o Enrollment) ask(ctx context.Context, node p11client.Node, code p11client.EnrollmentCode, p pending, proof p11client.Proof) (w p11client.Welcome, err error) {
+	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
+	defer cancel()
+	if o.dial == nil {
+		o.dial = p11client.Dial
+	}
+	c, err := o.dial(ctx, node, p.Certificate.tls())
+	switch {
+	case errors.Is(err, p11client.ErrOtherNode):
+		return w, fmt.Errorf("%s is not the node that has created the code: name that node with --node HOST:PORT, and not a load balancer", node.Address)
+	case errors.Is(err, p11client.ErrClock), errors.Is(err, p11client.ErrNoProtocol):
+		return w, fmt.Errorf("%s cannot be used: %w", node.Address, err)
+	case err != nil:
+		return w, fmt.Errorf("%s cannot be reached: %w; if the node has another address from here, add --node HOST:PORT", node.Address, failover.Plain(err))
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.SetDeadline(time.Now()) })()
+	machine, _ := os.Hostname() // only for display
+	w, err = p11client.OpEnroll.Call(c, proof, p11client.Enroll{Secret: code.Secret[:], Machine: machine})
+	switch code := p11client.CodeOf(err); {
+	case code.Local() || code == p11client.Incomplete:
+		return w, fmt.Errorf("%s has not confirmed the enrollment: %w; repeat the command as it is, with the same code", node.Address, failover.Plain(err))
+	case err == nil && len(w.Nodes) == 0:
+		return w, fmt.Errorf("%s has named no nodes", node.Address)
+	}
+	return w, err
+}

@@ -1,0 +1,158 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/p11client/failover"
+	"github.com/keyferry/keyferry/internal/sys/unixsock"
+)
+
+// A Check says what a status verifies in addition to what needs no PIN.
+type Check struct {
+	PIN  []byte `json:"pin,omitempty"`
+	Sign string `json:"sign,omitempty"` // the label or fingerprint of a key for a test signature; needs the PIN
+}
+
+// A Report is the state of a client.
+type Report struct {
+	Works    bool      `json:"works"`    // a test signature was made and verified
+	Problems []Finding `json:"problems"` // what keeps programs from signing, in the order in which to fix it
+	Warnings []Finding `json:"warnings"`
+
+	Client             string            `json:"client,omitempty"`
+	Cluster            string            `json:"cluster,omitempty"`
+	Token              string            `json:"token,omitempty"`
+	Rights             []p11client.Right `json:"rights,omitempty"`
+	Expires            time.Time         `json:"expires,omitzero"`
+	CertificateExpires time.Time         `json:"certificate_expires,omitzero"`
+
+	Nodes       []NodeReport       `json:"nodes,omitempty"`
+	Keys        []string           `json:"keys,omitempty"` // the labels of private keys, or the fingerprints of those without one
+	PINAccepted bool               `json:"pin_accepted"`
+	Failures    []failover.Failure `json:"failures,omitempty"`
+}
+
+// A Finding is something that is wrong, with the way out.
+type Finding struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+// A NodeReport is the state of one node, as the client sees it.
+type NodeReport struct {
+	Name    string `json:"name"`
+	Address string `json:"address"`
+	State   string `json:"state"` // one of the following
+	Detail  string `json:"detail,omitempty"`
+}
+
+// The states of a node.
+const (
+	NodeReady       = "ready" // it says that it can use the slot
+	NodeUnreachable = "unreachable"
+	NodeRefuses     = "refuses"
+	NodeUnavailable = "unavailable"
+	NodeWithoutSlot = "no_slot"
+)
+
+func newReport() Report { return Report{Problems: []Finding{}, Warnings: []Finding{}} }
+
+func (r *Report) problem(code, format string, args ...any) {
+	r.Problems = append(r.Problems, Finding{code, fmt.Sprintf(format, args...)})
+}
+
+func (r *Report) warn(code, format string, args ...any) {
+	r.Warnings = append(r.Warnings, Finding{code, fmt.Sprintf(format, args...)})
+}
+
+func (r *Report) notEnrolled() {
+	r.problem("not_enrolled", `This machine is not enrolled. Add a PKCS#11 client in the console, then run "sudo keyferry-client enroll".`)
+}
+
+const (
+	greetingTimeout = 5 * time.Second
+	statusTimeout   = 4 * failover.Patience // nodes, keys, PIN and signature
+)
+
+// Status asks the agent at socket. If that fails, the report says why; dir then only shows whether the machine is enrolled.
+func Status(ctx context.Context, dir, socket string, check Check) Report {
+	r, err := askAgent(ctx, socket, check)
+	if err == nil {
+		return r
+	}
+	r = newReport()
+	if _, err := os.Stat(store(dir).path(enrollmentFile)); errors.Is(err, fs.ErrNotExist) {
+		r.notEnrolled()
+	}
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		r.problem("not_allowed", "This user may not open %s. Check the permissions of that socket and of its directories.", socket)
+	case socket == DefaultSocket:
+		r.problem("no_agent", `The agent is not running (%s: %v). Run "sudo systemctl restart keyferry-client", and see "journalctl -u keyferry-client".`, socket, failover.Plain(err))
+	default:
+		r.problem("no_agent", `The agent is not running (%s: %v). Start "keyferry-client agent" with that socket.`, socket, failover.Plain(err))
+	}
+	return r
+}
+
+func askAgent(ctx context.Context, socket string, check Check) (r Report, err error) {
+	module, err := unixsock.Dial(ctx, socket) // the one that programs need
+	if err != nil {
+		return r, err
+	}
+	module.Close()
+	conn, err := unixsock.Dial(ctx, statusSocket(socket))
+	if err != nil {
+		return r, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	// systemd accepts connections without an agent, so the PIN waits for a sign of life.
+	conn.SetDeadline(time.Now().Add(greetingTimeout))
+	if _, err := conn.Read(make([]byte, 1)); err != nil {
+		return r, err
+	}
+	conn.SetDeadline(time.Now().Add(statusTimeout))
+	if err := json.NewEncoder(conn).Encode(check); err != nil {
+		return r, err
+	}
+	return r, json.NewDecoder(conn).Decode(&r)
+}
+
+func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn, who caller) {
+	conn.SetDeadline(time.Now().Add(greetingTimeout))
+	var check Check
+	if _, err := conn.Write([]byte{'\n'}); err != nil || json.NewDecoder(io.LimitReader(conn, 4096)).Decode(&check) != nil {
+		return
+	}
+	defer clear(check.PIN)
+	a.mu.Lock()
+	damaged := a.damaged
+	a.mu.Unlock()
+	r := newReport()
+	switch {
+	case s.secret == nil && damaged != nil:
+		r.problem("damaged", `The enrollment cannot be used: %v. Repair it, or run "sudo keyferry-client enroll --replace" with a new code.`, damaged)
+	case s.secret == nil:
+		r.notEnrolled()
+	}
+	if !a.Allowed.has(who) {
+		r.problem("not_allowed", "This user (uid %d) may not use the agent. Add it or its group to --allow-user or --allow-group in /etc/default/keyferry-client, and restart the agent.", who.user)
+	} else if s.secret != nil {
+		s.diagnose(ctx, &r, check)
+		if damaged != nil {
+			r.warn("damaged", "The agent will not work after a restart: %v.", damaged)
+		}
+	}
+	conn.SetDeadline(time.Now().Add(greetingTimeout))
+	json.NewEncoder(conn).Encode(r) // nobody is left to tell of an error
+}

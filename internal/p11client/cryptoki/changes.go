@@ -1,0 +1,298 @@
+package cryptoki
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// mayChange refuses a change of the token that PKCS#11 forbids. The node decides about the client's rights.
+func (c *call) mayChange() error {
+	if !c.writable {
+		return refusal(pkcs11.CKR_SESSION_READ_ONLY, "the program has opened its session read-only")
+	}
+	return c.loggedIn()
+}
+
+// created returns the handle of a token object among those that a node has reported.
+func (c *call) created(objects []p11client.Object, class p11client.Class) error {
+	o, err := ofClass(objects, class)
+	if err == nil {
+		c.result(ulongs(handleOf(o)))
+	}
+	return err
+}
+
+func ofClass(objects []p11client.Object, class p11client.Class) (p11client.Object, error) {
+	if i := slices.IndexFunc(objects, func(o p11client.Object) bool { return o.Class == class }); i >= 0 {
+		return objects[i], nil
+	}
+	return p11client.Object{}, refusal(pkcs11.CKR_DEVICE_ERROR, "the node did not report the new object")
+}
+
+// createdInSession has the module keep a session object.
+func (c *call) createdInSession(o p11client.Object, handle uint64) {
+	keep(c, handle, &o)
+	c.result(ulongs(handle))
+}
+
+func usageOf(t template, sign, decrypt uint64, typ string) (u p11client.Usage) {
+	if t.flag(sign, true) {
+		u |= p11client.UseSign
+	}
+	if t.flag(decrypt, true) && typ == pubkey.RSA {
+		u |= p11client.UseDecrypt
+	}
+	return u
+}
+
+func mldsaType(t template) string {
+	if n, types := t.number(ckaParameterSet)-1, pubkey.MLDSATypes(); n < uint64(len(types)) {
+		return types[n]
+	}
+	return ""
+}
+
+// keyToGenerate reads what a program may choose. It ignores the other attributes, which the node decides.
+func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, err error) {
+	both := slices.Concat(public, private)
+	params, hasParams := both.get(pkcs11.CKA_EC_PARAMS)
+	switch typ {
+	case pkcs11.CKK_RSA:
+		bits, sizes := both.number(pkcs11.CKA_MODULUS_BITS), keySizes[typ]
+		if bits == unavailable {
+			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an RSA key needs CKA_MODULUS_BITS")
+		} else if bits < sizes[0] || bits > sizes[1] {
+			return g, refusal(pkcs11.CKR_KEY_SIZE_RANGE, "an RSA key cannot have %d bits", bits)
+		}
+		g.Type, g.Bits = pubkey.RSA, int(bits)
+	case pkcs11.CKK_EC:
+		if !hasParams {
+			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an EC key needs CKA_EC_PARAMS")
+		}
+		if g.Type, g.Curve = pubkey.EC, pubkey.CurveOf(params); g.Curve == "" {
+			return g, refusal(pkcs11.CKR_CURVE_NOT_SUPPORTED, "the curve %.40x is not offered", params)
+		}
+	case ckkEdwards:
+		// OpenSC up to 0.25 asks for Ed25519 by the name curve25519.
+		if g.Type = pubkey.Ed25519; hasParams && pubkey.EdwardsOf(params) == "" {
+			return g, refusal(pkcs11.CKR_CURVE_NOT_SUPPORTED, "the curve %.40x is not offered: use Ed25519", params)
+		}
+	case ckkMLDSA:
+		if g.Type = mldsaType(both); g.Type == "" {
+			return g, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an ML-DSA key needs CKA_PARAMETER_SET, from 1 to 3")
+		}
+	}
+	g.Usage = usageOf(private, pkcs11.CKA_SIGN, pkcs11.CKA_DECRYPT, g.Type)
+	g.Label, g.ID = private.label(""), private.bytes(pkcs11.CKA_ID, nil)
+	g.PublicLabel, g.PublicID = public.label(""), public.bytes(pkcs11.CKA_ID, nil)
+	g.Temporary = !private.flag(pkcs11.CKA_TOKEN, false)
+	return g, nil
+}
+
+func (c *call) generate() error {
+	fresh, m, public, private := c.arguments.next().number, c.arguments.mechanism(), c.arguments.template(), c.arguments.template()
+	a, err := m.algorithm(pkcs11.CKF_GENERATE_KEY_PAIR)
+	if err != nil {
+		return err
+	}
+	g, err := keyToGenerate(a.keyType, public, private)
+	if err != nil {
+		return err
+	}
+	if g.Temporary {
+		err = c.loggedIn()
+	} else {
+		err = c.mayChange()
+	}
+	if err != nil {
+		return err
+	}
+	objects, err := c.slot.Generate(c.ctx, c.proof, g)
+	if err != nil {
+		return err
+	}
+	key, err := ofClass(objects, p11client.PrivateKey)
+	if err != nil {
+		return err
+	}
+	if stored, err := ofClass(objects, p11client.PublicKey); err == nil && !g.Temporary && public.flag(pkcs11.CKA_TOKEN, false) {
+		c.result(ulongs(handleOf(stored)))
+	} else {
+		c.createdInSession(p11client.Object{Class: p11client.PublicKey, Label: g.PublicLabel, ID: g.PublicID, Value: key.Value, Usage: key.Usage}, fresh)
+	}
+	if g.Temporary {
+		key.Temporary = true
+		c.createdInSession(key, fresh+1)
+	} else {
+		c.result(ulongs(handleOf(key)))
+	}
+	return nil
+}
+
+func publicKeyOf(t template) (*pubkey.Key, error) {
+	value := func(typ uint64) []byte { return t.bytes(typ, nil) }
+	switch typ := t.number(pkcs11.CKA_KEY_TYPE); typ {
+	case pkcs11.CKK_RSA:
+		return pubkey.NewRSA(value(pkcs11.CKA_MODULUS), value(pkcs11.CKA_PUBLIC_EXPONENT))
+	case pkcs11.CKK_EC:
+		return pubkey.NewEC(value(pkcs11.CKA_EC_PARAMS), value(pkcs11.CKA_EC_POINT))
+	case ckkEdwards:
+		return pubkey.NewEdwards(value(pkcs11.CKA_EC_PARAMS), value(pkcs11.CKA_EC_POINT))
+	case ckkMLDSA:
+		return pubkey.NewMLDSA(mldsaType(t), value(pkcs11.CKA_VALUE))
+	default:
+		return nil, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "keys of type %#x are not offered", typ)
+	}
+}
+
+func objectToCreate(t template) (o p11client.Object, err error) {
+	o = p11client.Object{Label: t.label(""), ID: t.bytes(pkcs11.CKA_ID, nil)}
+	switch t.number(pkcs11.CKA_CLASS) {
+	case pkcs11.CKO_CERTIFICATE:
+		if o.Class, o.Value = p11client.Certificate, t.bytes(pkcs11.CKA_VALUE, nil); o.Value == nil {
+			return o, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "a certificate needs CKA_VALUE")
+		}
+		if _, err := pubkey.CertificateNames(o.Value); err != nil {
+			return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "CKA_VALUE is not an X.509 certificate in DER")
+		}
+	case pkcs11.CKO_PUBLIC_KEY:
+		k, err := publicKeyOf(t)
+		if err != nil {
+			return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "the public key cannot be read: %v", err)
+		}
+		o.Class, o.Value, o.Subject = p11client.PublicKey, k.DER(), t.bytes(pkcs11.CKA_SUBJECT, nil)
+		o.Usage = usageOf(t, pkcs11.CKA_VERIFY, pkcs11.CKA_ENCRYPT, k.Type)
+	case pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_SECRET_KEY:
+		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients cannot import private or secret keys: import the key in the console, "+
+			"or generate it on the token (with keytool, add -providername)")
+	case unavailable:
+		return o, refusal(pkcs11.CKR_TEMPLATE_INCOMPLETE, "an object needs CKA_CLASS")
+	default:
+		return o, refusal(pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, "clients can store only certificates and public keys")
+	}
+	return o, nil
+}
+
+func (c *call) create() error {
+	fresh, t := c.arguments.next().number, c.arguments.template()
+	o, err := objectToCreate(t)
+	if err != nil {
+		return err
+	}
+	if !t.flag(pkcs11.CKA_TOKEN, false) {
+		c.createdInSession(o, fresh)
+		return nil
+	}
+	if err := c.mayChange(); err != nil {
+		return err
+	}
+	return c.store(o)
+}
+
+func (c *call) store(o p11client.Object) error {
+	objects, err := c.slot.Store(c.ctx, c.proof, p11client.Store{Object: o})
+	if err != nil {
+		return err
+	}
+	return c.created(objects, o.Class)
+}
+
+// named returns the object with the label and the ID of a template.
+func (o *object) named(t template) p11client.Object {
+	named := o.Object
+	named.Label, named.ID = t.label(o.Label), t.bytes(pkcs11.CKA_ID, o.ID)
+	return named
+}
+
+func (c *call) rename() error {
+	handle, t := c.arguments.next().number, c.arguments.template()
+	if handle&tokenBit != 0 {
+		if err := c.mayChange(); err != nil {
+			return err
+		}
+		// The request has both names, and must not bring back one that another program has changed.
+		if _, err := c.current(); err != nil {
+			return err
+		}
+	}
+	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
+	if err != nil {
+		return err
+	}
+	for _, a := range t {
+		if a.number != pkcs11.CKA_LABEL && a.number != pkcs11.CKA_ID && !o.has(a) {
+			return refusal(pkcs11.CKR_ATTRIBUTE_READ_ONLY, "clients can change only the label and the ID, not attribute %#x", a.number)
+		}
+	}
+	named := o.named(t)
+	if !o.onToken() {
+		keep(c, handle, &named)
+	} else if named.Label != o.Label || !bytes.Equal(named.ID, o.ID) {
+		_, err = c.slot.Rename(c.ctx, c.proof, p11client.Rename{Class: o.Class, Ref: o.Ref, Label: named.Label, ID: named.ID})
+	}
+	return err
+}
+
+// copy makes a session object permanent, as Java does with the keys that it generates.
+func (c *call) copy() error {
+	handle, t := c.arguments.next().number, c.arguments.template()
+	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
+	if err != nil {
+		return err
+	}
+	if o.onToken() || !t.flag(pkcs11.CKA_TOKEN, false) || o.Class == p11client.PrivateKey && !o.Temporary {
+		return refusal(pkcs11.CKR_ACTION_PROHIBITED, "clients can copy only a session object, once, to make it permanent")
+	}
+	if err := c.mayChange(); err != nil {
+		return err
+	}
+	named := o.named(t)
+	if o.Class != p11client.PrivateKey {
+		return c.store(named)
+	}
+	objects, err := c.slot.Keep(c.ctx, c.proof, p11client.Keep{Key: o.Ref, Label: named.Label, ID: named.ID})
+	if err != nil {
+		return err
+	}
+	original := o.Object
+	original.Temporary = false // it still works, and destroying it leaves the key alone
+	keep(c, handle, &original)
+	return c.created(objects, p11client.PrivateKey)
+}
+
+func (c *call) destroy() error {
+	handle := c.arguments.next().number
+	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
+	// A private key takes its public key and its certificates with it. Programs then destroy those too, and expect success.
+	if class := classOf(handle); handle&tokenBit != 0 && (class == p11client.PublicKey || class == p11client.Certificate) &&
+		err != nil && c.returnValue(err) == pkcs11.CKR_OBJECT_HANDLE_INVALID {
+		return c.mayChange()
+	}
+	if err != nil {
+		return err
+	}
+	if o.onToken() {
+		if err := c.mayChange(); err != nil {
+			return err
+		}
+		return c.slot.Destroy(c.ctx, c.proof, p11client.Destroy{Class: o.Class, Ref: o.Ref})
+	}
+	if err := c.discard(o); err != nil {
+		return err
+	}
+	c.forget(o.handle)
+	return nil
+}
+
+// discard removes the temporary key of a session object from its node.
+func (c *call) discard(o *object) error {
+	if !o.Temporary {
+		return nil
+	}
+	return c.slot.Destroy(c.ctx, c.proof, p11client.Destroy{Class: o.Class, Ref: o.Ref, Temporary: true})
+}

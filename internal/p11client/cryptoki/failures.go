@@ -1,0 +1,94 @@
+package cryptoki
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+// A failure is a return value, with the reason for the log. Those that are part of normal use have no reason.
+type failure struct {
+	rv     uint64
+	reason string
+}
+
+func (f *failure) Error() string { return f.reason }
+
+func status(rv uint64) error { return &failure{rv: rv} }
+
+func refusal(rv uint64, format string, args ...any) error {
+	return &failure{rv, fmt.Sprintf(format, args...)}
+}
+
+func (c *call) fail(err error) {
+	c.rv = c.returnValue(err)
+	if p11client.CodeOf(err) == p11client.WrongPIN && len(c.proof) > 0 {
+		c.forget(recordLogin) // the client has enrolled again, and the program must be able to log in
+	}
+	if err.Error() == "" {
+		return
+	}
+	if c.recent.first(c.function+err.Error(), c.logging.Allow) {
+		c.log.Warn("a PKCS#11 call failed", "function", c.function, "result", nameOf(c.rv), "reason", err.Error())
+	}
+}
+
+// returnValue translates an error. It avoids values such as CKR_DEVICE_REMOVED, after which programs give up their sessions.
+func (c *call) returnValue(err error) uint64 {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f.rv
+	}
+	either := func(inUse, inChange uint64) uint64 {
+		if c.change {
+			return inChange
+		}
+		return inUse
+	}
+	switch p11client.CodeOf(err) {
+	case p11client.WrongPIN:
+		if c.function == "C_Login" {
+			return pkcs11.CKR_PIN_INCORRECT
+		}
+		return pkcs11.CKR_USER_NOT_LOGGED_IN
+	case p11client.UnknownClient, p11client.Expired, p11client.Suspended:
+		return pkcs11.CKR_FUNCTION_REJECTED
+	case p11client.RightDenied, p11client.KeyDenied, p11client.UseDenied, p11client.KeyUnusable:
+		return either(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, pkcs11.CKR_ACTION_PROHIBITED)
+	case p11client.Invalid, p11client.Conflict:
+		return either(pkcs11.CKR_DATA_INVALID, pkcs11.CKR_ATTRIBUTE_VALUE_INVALID)
+	case p11client.NoKey:
+		return either(pkcs11.CKR_KEY_HANDLE_INVALID, pkcs11.CKR_OBJECT_HANDLE_INVALID)
+	case p11client.BadCiphertext:
+		return pkcs11.CKR_ENCRYPTED_DATA_INVALID
+	case p11client.Unsupported:
+		return pkcs11.CKR_MECHANISM_INVALID
+	}
+	return pkcs11.CKR_DEVICE_ERROR
+}
+
+// recentFailures keeps a program that repeats a call from filling the log, and from hiding the failures of others.
+type recentFailures struct {
+	mu     sync.Mutex
+	logged map[string]time.Time
+}
+
+// first reports whether a failure is to be logged: it was not in the last minute, and allow agrees.
+func (r *recentFailures) first(text string, allow func() bool) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.logged[text]) < time.Minute || !allow() {
+		return false
+	}
+	if r.logged == nil {
+		r.logged = map[string]time.Time{}
+	}
+	maps.DeleteFunc(r.logged, func(_ string, at time.Time) bool { return time.Since(at) >= time.Minute })
+	r.logged[text] = time.Now()
+	return true
+}

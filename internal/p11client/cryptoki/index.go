@@ -1,0 +1,165 @@
+package cryptoki
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"sync"
+
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// tokenBit is set in the handles of token objects. The module counts those of session objects from the bottom.
+const tokenBit = 1 << 62
+
+// An object is a token object or a session object. It never changes.
+type object struct {
+	p11client.Object
+	handle uint64
+	key    func() *pubkey.Key // nil for a certificate, and for a key that cannot be read
+	names  func() pubkey.Names
+}
+
+func newObject(o p11client.Object, handle uint64) *object {
+	return &object{o, handle,
+		sync.OnceValue(func() *pubkey.Key { k, _ := pubkey.Parse(o.Value); return k }),
+		sync.OnceValue(func() pubkey.Names { n, _ := pubkey.CertificateNames(o.Value); return n })}
+}
+
+func (o *object) onToken() bool { return o.handle&tokenBit != 0 }
+
+// handleOf returns the handle of a token object, which is the same with every agent and node. It is positive also for Java.
+func handleOf(o p11client.Object) uint64 {
+	sum := sha256.Sum256([]byte(o.Ref))
+	return tokenBit | binary.BigEndian.Uint64(sum[:])>>4<<2 | uint64(o.Class&3)
+}
+
+func classOf(handle uint64) p11client.Class { return p11client.Class(handle & 3) }
+
+// sessionObject returns nil for a record that the agent did not write.
+func sessionObject(record field) *object {
+	var o p11client.Object
+	if record.number >= tokenBit || len(record.data) > maxObject || decoding.Unmarshal(record.data, &o) != nil {
+		return nil
+	}
+	return newObject(o, record.number)
+}
+
+// An index finds the objects of one state of the slot.
+type index struct {
+	of       *p11client.Objects
+	all      []*object
+	byHandle map[uint64]*object
+	byID     map[string][]*object
+	byLabel  map[string][]*object
+}
+
+func (t *Token) indexOf(objects *p11client.Objects) *index {
+	if objects == nil {
+		return &index{}
+	}
+	if x := t.index.Load(); x != nil && x.of == objects {
+		return x
+	}
+	t.indexing.Lock()
+	defer t.indexing.Unlock()
+	old := t.index.Load()
+	if old == nil {
+		old = &index{}
+	} else if old.of == objects {
+		return old
+	}
+	x := &index{of: objects, byHandle: make(map[uint64]*object, len(objects.All)), byID: map[string][]*object{}, byLabel: map[string][]*object{}}
+	for _, listed := range objects.All {
+		o := &object{Object: listed, handle: handleOf(listed)}
+		if before := old.byHandle[o.handle]; before != nil && bytes.Equal(before.Value, o.Value) {
+			o.key, o.names = before.key, before.names
+		} else {
+			o = newObject(listed, o.handle)
+		}
+		x.all = append(x.all, o)
+		x.byHandle[o.handle] = o
+		x.byID[string(o.ID)] = append(x.byID[string(o.ID)], o)
+		x.byLabel[o.Label] = append(x.byLabel[o.Label], o)
+	}
+	t.index.Store(x)
+	return x
+}
+
+// candidates returns the objects that can match a template.
+func (x *index) candidates(t template) []*object {
+	if id, ok := t.get(pkcs11.CKA_ID); ok {
+		return x.byID[string(id)]
+	}
+	if label, ok := t.get(pkcs11.CKA_LABEL); ok {
+		return x.byLabel[string(label)]
+	}
+	return x.all
+}
+
+// current returns the objects with all changes that any client was told of.
+func (c *call) current() (*index, error) {
+	objects, err := c.slot.Objects(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.indexOf(objects), nil
+}
+
+// object returns the object of a handle if the program may see it, and otherwise fails with the given return value.
+func (c *call) object(handle, invalid uint64) (*object, error) {
+	var o *object
+	if handle&tokenBit == 0 {
+		for _, record := range c.objects {
+			if record.number == handle {
+				o = sessionObject(record)
+			}
+		}
+	} else if o = c.indexOf(c.slot.Known()).byHandle[handle]; o == nil { // the agent may have restarted
+		x, err := c.current()
+		if err != nil {
+			return nil, err
+		}
+		o = x.byHandle[handle]
+	}
+	if o == nil {
+		return nil, refusal(invalid, "the object does not exist, or the client may no longer see it")
+	}
+	if o.Class == p11client.PrivateKey {
+		if err := c.loggedIn(); err != nil {
+			return nil, err
+		}
+	}
+	return o, nil
+}
+
+func (c *call) find() error {
+	t := c.arguments.template()
+	private := len(c.proof) > 0
+	if private {
+		if err := c.loggedIn(); err != nil {
+			return err
+		}
+	}
+	x, err := c.current()
+	if err != nil {
+		return err
+	}
+	var found []byte
+	consider := func(o *object) {
+		if o != nil && (private || o.Class != p11client.PrivateKey) && o.matches(t) {
+			found = appendWords(found, o.handle)
+		}
+	}
+	for _, o := range x.candidates(t) {
+		consider(o)
+	}
+	for _, record := range c.objects {
+		consider(sessionObject(record))
+	}
+	c.result(found)
+	return nil
+}

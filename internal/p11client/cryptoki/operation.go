@@ -1,0 +1,277 @@
+package cryptoki
+
+import (
+	"crypto"
+	"crypto/ed25519"
+	"crypto/x509/pkix"
+	"encoding"
+	"encoding/asn1"
+	"hash"
+	"slices"
+
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// A kind is a kind of operation. Its value is the flag of the mechanisms for it.
+type kind uint64
+
+const (
+	signing    kind = pkcs11.CKF_SIGN
+	verifying  kind = pkcs11.CKF_VERIFY
+	decrypting kind = pkcs11.CKF_DECRYPT
+	encrypting kind = pkcs11.CKF_ENCRYPT
+	digesting  kind = pkcs11.CKF_DIGEST
+)
+
+func (k kind) private() bool { return k == signing || k == decrypting }
+func (k kind) cipher() bool  { return k == encrypting || k == decrypting }
+
+// An operation is the record of what a session has started. Never reuse a field's number.
+type operation struct {
+	Kind      kind        `cbor:"1,keyasint"`
+	Mechanism uint64      `cbor:"2,keyasint"`
+	Size      int         `cbor:"3,keyasint"`           // of the result; of plain text, the limit
+	Key       string      `cbor:"4,keyasint,omitempty"` // the Ref of a private key
+	Public    []byte      `cbor:"5,keyasint,omitempty"` // or a public key
+	Hash      crypto.Hash `cbor:"6,keyasint,omitempty"` // this and the next three come from the parameter
+	MGF       crypto.Hash `cbor:"7,keyasint,omitempty"`
+	Salt      int         `cbor:"8,keyasint,omitempty"`
+	Label     []byte      `cbor:"9,keyasint,omitempty"`
+	Updated   bool        `cbor:"10,keyasint,omitempty"`
+	Input     []byte      `cbor:"11,keyasint,omitempty"` // so far, or the state of its hash
+}
+
+// resultSize returns the size of a key's signatures and ciphertexts.
+func resultSize(k *pubkey.Key) int {
+	switch {
+	case k.Type == pubkey.RSA:
+		return (k.Bits + 7) / 8
+	case k.Type == pubkey.EC:
+		return len(k.Point()) - 1
+	case pubkey.IsMLDSA(k.Type):
+		return k.MLDSA().Scheme().SignatureSize()
+	}
+	return ed25519.SignatureSize
+}
+
+func (c *call) start(k kind) error {
+	m, handle := c.arguments.mechanism(), c.arguments.next().number
+	if len(c.operation) > 0 {
+		return status(pkcs11.CKR_OPERATION_ACTIVE)
+	}
+	a, err := m.algorithm(uint64(k))
+	if err != nil {
+		return err
+	}
+	op := &operation{Kind: k, Mechanism: m.typ}
+	if k == digesting {
+		op.Size = a.hash.Size()
+	} else if err := c.chooseKey(op, a, handle); err != nil {
+		return err
+	}
+	if err := op.readParameter(m, a); err != nil {
+		return err
+	}
+	keep(c, recordOperation, op)
+	c.reusable = true // the node checks the key and the login when they are used
+	return nil
+}
+
+func (c *call) chooseKey(op *operation, a algorithm, handle uint64) error {
+	o, err := c.object(handle, pkcs11.CKR_KEY_HANDLE_INVALID)
+	if err != nil {
+		return err
+	}
+	class, usage := p11client.PublicKey, p11client.UseSign
+	if op.Kind.private() {
+		class = p11client.PrivateKey
+	}
+	if op.Kind.cipher() {
+		usage = p11client.UseDecrypt
+	}
+	switch key := o.key(); {
+	case o.Class == p11client.Certificate:
+		return refusal(pkcs11.CKR_KEY_HANDLE_INVALID, "%q is a certificate, not a key", o.Label)
+	case key == nil || keyType(key) != a.keyType:
+		return refusal(pkcs11.CKR_KEY_TYPE_INCONSISTENT, "mechanism %#x does not fit the type of the key %q", op.Mechanism, o.Label)
+	case o.Class != class || o.Usage&usage == 0:
+		return refusal(pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, "the attributes of the key %q do not allow this use", o.Label)
+	}
+	if op.Size = resultSize(o.key()); op.Kind.private() {
+		op.Key = o.Ref
+	} else {
+		op.Public = o.Value
+	}
+	return nil
+}
+
+// resume returns the session's operation. The module ends it after any failure but CKR_OPERATION_NOT_INITIALIZED.
+func (c *call) resume(k kind) (*operation, error) {
+	var op operation
+	if len(c.operation) > 0 && decoding.Unmarshal(c.operation, &op) != nil {
+		return nil, errMalformed
+	}
+	if op.Kind != k {
+		return nil, status(pkcs11.CKR_OPERATION_NOT_INITIALIZED)
+	}
+	if algorithms[op.Mechanism].flags&uint64(k) == 0 || op.Size < 0 {
+		return nil, errMalformed
+	}
+	return &op, nil
+}
+
+// hasher returns the hash of the input so far, and nil if the mechanism takes the input as it is.
+func (op *operation) hasher() (hash.Hash, error) {
+	with := algorithms[op.Mechanism].hash
+	if with == 0 {
+		return nil, nil
+	}
+	h := with.New()
+	if op.Updated && h.(encoding.BinaryUnmarshaler).UnmarshalBinary(op.Input) != nil {
+		return nil, errMalformed
+	}
+	return h, nil
+}
+
+// add adds input. After the last, Input is what the key is applied to, or the digest.
+func (op *operation) add(data []byte, last bool) error {
+	h, err := op.hasher()
+	if err != nil {
+		return err
+	}
+	op.Updated = true
+	if h == nil {
+		if op.Input = slices.Concat(op.Input, data); len(op.Input) > p11client.MaxMessage && (op.Kind != verifying || !last) {
+			return refusal(pkcs11.CKR_DATA_LEN_RANGE, "this mechanism takes at most %d bytes", p11client.MaxMessage)
+		}
+		return nil
+	}
+	h.Write(data)
+	if !last {
+		op.Input, err = h.(encoding.BinaryMarshaler).MarshalBinary()
+		return err
+	}
+	op.Input = h.Sum(nil)
+	if a := algorithms[op.Mechanism]; a.scheme == p11client.RSAPKCS1 {
+		op.Input, err = asn1.Marshal(struct { // DigestInfo (RFC 8017, section 9.2)
+			Algorithm pkix.AlgorithmIdentifier
+			Digest    []byte
+		}{pkix.AlgorithmIdentifier{Algorithm: findHashing(func(h hashing) bool { return h.hash == a.hash }).oid, Parameters: asn1.NullRawValue}, op.Input})
+	}
+	return err
+}
+
+func (c *call) update(k kind) error {
+	op, err := c.resume(k)
+	if err != nil {
+		return err
+	}
+	if err := op.add(c.arguments.next().data, false); err != nil {
+		return err
+	}
+	if query := c.arguments.next().number != 0; !query {
+		keep(c, recordOperation, op)
+	}
+	c.result(nil) // RSA has no output before the end
+	return nil
+}
+
+func (c *call) single(k kind) error {
+	op, err := c.resume(k)
+	if err != nil {
+		return err
+	}
+	if op.Updated {
+		return refusal(pkcs11.CKR_OPERATION_ACTIVE, "an operation in several parts must end with its final function")
+	}
+	return c.finish(op)
+}
+
+func (c *call) final(k kind) error {
+	op, err := c.resume(k)
+	if err != nil {
+		return err
+	}
+	return c.finish(op)
+}
+
+// finish ends an operation, unless the program only asks for the size of the result or has too little room for it.
+func (c *call) finish(op *operation) error {
+	input, second := c.arguments.next(), c.arguments.next()
+	if op.Kind == verifying {
+		c.forget(recordOperation)
+		if err := op.add(input.data, true); err != nil {
+			return err
+		}
+		return op.verify(second.data)
+	}
+	room, query := input.number, second.number != 0
+	if query || room < uint64(op.Size) && op.Kind != decrypting {
+		c.results, c.reusable = []field{{number: uint64(op.Size)}}, query
+		return nil
+	}
+	if err := op.add(input.data, true); err != nil {
+		return err
+	}
+	result, err := c.compute(op)
+	if err != nil {
+		return err
+	}
+	if uint64(len(result)) > room {
+		c.results = []field{{number: uint64(len(result))}}
+		return nil
+	}
+	c.forget(recordOperation)
+	c.result(result)
+	return nil
+}
+
+// pkcs1Padding is the least that PKCS #1 v1.5 adds.
+const pkcs1Padding = 11
+
+func (c *call) compute(op *operation) ([]byte, error) {
+	if op.Kind.private() && len(c.proof) == 0 {
+		return nil, c.loggedIn()
+	}
+	scheme := algorithms[op.Mechanism].scheme
+	switch op.Kind {
+	case signing:
+		if err := op.checkSigned(); err != nil {
+			return nil, err
+		}
+		return c.slot.Sign(c.ctx, c.proof, p11client.Sign{Key: op.Key, Scheme: scheme, Data: op.Input, Hash: op.Hash, Salt: op.Salt})
+	case decrypting:
+		if len(op.Input) != op.Size {
+			return nil, refusal(pkcs11.CKR_ENCRYPTED_DATA_LEN_RANGE, "the ciphertext has %d bytes, and the key needs %d", len(op.Input), op.Size)
+		}
+		return c.slot.Decrypt(c.ctx, c.proof, p11client.Decrypt{Key: op.Key, Scheme: scheme, Data: op.Input, Hash: op.Hash, MGFHash: op.MGF, Label: op.Label})
+	case encrypting:
+		return op.encrypt()
+	}
+	return op.Input, nil
+}
+
+// checkSigned refuses input whose length does not fit the mechanism.
+func (op *operation) checkSigned() error {
+	fits := true
+	switch algorithms[op.Mechanism].scheme {
+	case p11client.RSAPKCS1:
+		fits = len(op.Input) <= op.Size-pkcs1Padding
+	case p11client.RSAPSS:
+		fits = known(op.Hash) && len(op.Input) == op.Hash.Size()
+	case p11client.ECDSA:
+		fits = len(op.Input) > 0
+	}
+	if !fits {
+		return refusal(pkcs11.CKR_DATA_LEN_RANGE, "%d bytes do not fit mechanism %#x with this key", len(op.Input), op.Mechanism)
+	}
+	return nil
+}
+
+// known reports whether a hash function from a record is one of the token's.
+func known(with crypto.Hash) bool {
+	return slices.ContainsFunc(hashings, func(h hashing) bool { return h.hash == with })
+}

@@ -1,0 +1,78 @@
+package cryptoki
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"errors"
+	"math/big"
+
+	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// Operations with public keys need no node.
+
+func (op *operation) publicKey() (*pubkey.Key, error) {
+	k, err := pubkey.Parse(op.Public)
+	if err != nil || keyType(k) != algorithms[op.Mechanism].keyType {
+		return nil, errMalformed
+	}
+	if sizes := keySizes[pkcs11.CKK_RSA]; k.Type == pubkey.RSA && (uint64(k.Bits) < sizes[0] || uint64(k.Bits) > sizes[1] || k.LargeExponent()) {
+		return nil, refusal(pkcs11.CKR_KEY_SIZE_RANGE, "a public RSA key needs %d to %d bits, and an exponent of at most 31 bits", sizes[0], sizes[1])
+	}
+	return k, nil
+}
+
+func rsaKey(k *pubkey.Key) *rsa.PublicKey {
+	n, e := k.Numbers()
+	return &rsa.PublicKey{N: new(big.Int).SetBytes(n), E: int(new(big.Int).SetBytes(e).Int64())}
+}
+
+func (op *operation) verify(signature []byte) error {
+	k, err := op.publicKey()
+	if err != nil {
+		return err
+	}
+	if len(signature) != resultSize(k) {
+		return status(pkcs11.CKR_SIGNATURE_LEN_RANGE)
+	}
+	if err := op.checkSigned(); err != nil {
+		return err
+	}
+	var valid bool
+	switch algorithms[op.Mechanism].scheme {
+	case p11client.RSAPKCS1:
+		valid = rsa.VerifyPKCS1v15(rsaKey(k), 0, op.Input, signature) == nil
+	case p11client.RSAPSS:
+		valid = op.Salt >= 0 && op.Salt < len(signature) && rsa.VerifyPSS(rsaKey(k), op.Hash, op.Input, signature, &rsa.PSSOptions{SaltLength: op.Salt}) == nil
+	case p11client.ECDSA:
+		valid = k.VerifyDigest(op.Input, signature)
+	default:
+		valid = k.Verify(op.Input, signature)
+	}
+	if !valid {
+		return status(pkcs11.CKR_SIGNATURE_INVALID)
+	}
+	return nil
+}
+
+func (op *operation) encrypt() (ciphertext []byte, err error) {
+	k, err := op.publicKey()
+	switch {
+	case err != nil:
+		return nil, err
+	case op.Mechanism == pkcs11.CKM_RSA_PKCS:
+		//lint:ignore SA1019 the program has chosen this padding
+		ciphertext, err = rsa.EncryptPKCS1v15(rand.Reader, rsaKey(k), op.Input)
+	case known(op.Hash) && known(op.MGF):
+		ciphertext, err = rsa.EncryptOAEPWithOptions(rand.Reader, rsaKey(k), op.Input, &rsa.OAEPOptions{Hash: op.Hash, MGFHash: op.MGF, Label: op.Label})
+	default:
+		return nil, errMalformed
+	}
+	if errors.Is(err, rsa.ErrMessageTooLong) {
+		return nil, refusal(pkcs11.CKR_DATA_LEN_RANGE, "%d bytes are too many for this key and padding", len(op.Input))
+	}
+	return ciphertext, err
+}

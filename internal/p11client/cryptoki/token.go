@@ -1,0 +1,196 @@
+// Package cryptoki answers the PKCS#11 module in pkcs11/: it makes a remote.Slot look like a token.
+//
+// It keeps no state of programs. Logins, operations and session objects are records that the module stores and sends with each
+// call, so they survive a restart of the agent. A program can forge them, and gains nothing: nodes check each use of a key.
+// pkcs11/DESIGN.md describes the protocol.
+package cryptoki
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+	"github.com/miekg/pkcs11"
+	"golang.org/x/time/rate"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+// The module waits a little longer than these limits: see pkcs11/socket.c.
+const (
+	callLimit   = 25 * time.Second
+	changeLimit = 5 * time.Minute
+)
+
+// writeLimit is how long a program may take to read a reply that does not fit the socket's buffer.
+const writeLimit = 10 * time.Second
+
+// A Token answers the calls of all programs on a machine.
+type Token struct {
+	slot  p11client.Slot
+	log   *slog.Logger
+	large chan struct{} // see largeRequest
+
+	indexing sync.Mutex
+	index    atomic.Pointer[index]
+
+	logging *rate.Limiter
+	recent  recentFailures
+}
+
+// New returns the token of a slot. It logs why calls fail, because a return value of PKCS#11 says little.
+func New(slot p11client.Slot, log *slog.Logger) *Token {
+	return &Token{slot: slot, log: log, large: make(chan struct{}, 2), logging: rate.NewLimiter(1, 30)}
+}
+
+// Serve answers one connection of the module, and closes it. It returns nil when the program disconnects or ctx ends.
+func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.SetReadDeadline(time.Now()) })() // a reply can still be written
+	r := bufio.NewReader(conn)
+	var in, out []byte
+	exchange := func(size int) error {
+		if size > largeRequest {
+			select {
+			case t.large <- struct{}{}:
+				defer func() { <-t.large }()
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+			defer time.AfterFunc(callLimit, func() { conn.Close() }).Stop()
+		}
+		defer func() { in, out = wiped(in), wiped(out) }()
+		in = slices.Grow(in, size)[:size]
+		if _, err := io.ReadFull(r, in); err != nil {
+			return err
+		}
+		answer := t.answer(ctx, in)
+		if answer.rv != pkcs11.CKR_OK && ctx.Err() != nil {
+			return ctx.Err() // the module asks the next agent
+		}
+		out = answer.appendTo(out)
+		conn.SetWriteDeadline(time.Now().Add(writeLimit))
+		_, err := conn.Write(out)
+		return err
+	}
+	for {
+		size, err := readSize(r)
+		if err == nil {
+			err = exchange(size)
+		}
+		if err != nil {
+			return unexpected(ctx, err)
+		}
+	}
+}
+
+// Refuse tells a program that it has no token, and closes the connection. If that were only closed, the module would wait for the
+// agent to restart.
+func Refuse(conn net.Conn) {
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(time.Second))
+	if size, err := readSize(conn); err == nil {
+		io.CopyN(io.Discard, conn, int64(size))
+		conn.Write((&reply{rv: pkcs11.CKR_TOKEN_NOT_PRESENT}).appendTo(nil))
+	}
+}
+
+func unexpected(ctx context.Context, err error) error {
+	if ctx.Err() != nil || errors.Is(err, io.EOF) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) {
+		return nil
+	}
+	return err
+}
+
+// wiped clears a buffer, which may hold a PIN or plain text, and gives up a large one.
+func wiped(b []byte) []byte {
+	clear(b)
+	if cap(b) > 64<<10 {
+		return nil
+	}
+	return b[:0]
+}
+
+// A call is one request of the module, and the reply to it. Its bytes are cleared when the reply is sent.
+type call struct {
+	*Token
+	ctx       context.Context
+	function  string
+	change    bool
+	writable  bool            // the session is a read/write session
+	proof     p11client.Proof // empty unless the program is logged in
+	operation []byte
+	objects   []field // the session objects that the call concerns
+	arguments fields
+	reply
+}
+
+func (t *Token) answer(ctx context.Context, request []byte) *reply {
+	c := &call{Token: t, arguments: fields{rest: request}}
+	if err := c.run(ctx); err != nil {
+		c.fail(err)
+	}
+	return &c.reply
+}
+
+func (c *call) run(ctx context.Context) error {
+	head := c.arguments.next()
+	if head.number != protocol {
+		return refusal(pkcs11.CKR_DEVICE_ERROR, "the module speaks version %d, and this agent %d: restart the agent, then the program", head.number, protocol)
+	}
+	f, ok := functions[string(head.data)]
+	if !ok {
+		return refusal(pkcs11.CKR_FUNCTION_NOT_SUPPORTED, "Keyferry does not offer %.40q", head.data)
+	}
+	c.function, c.change = string(head.data), f.change
+	c.writable = c.arguments.next().number&pkcs11.CKF_RW_SESSION != 0
+	for r := c.arguments.next(); r.number != 0; r = c.arguments.next() {
+		switch r.number {
+		case recordLogin:
+			c.proof = bytes.Clone(r.data) // a request to a slow node can outlive the call
+		case recordOperation:
+			c.operation = r.data
+		default:
+			c.objects = append(c.objects, r)
+		}
+	}
+	if !c.arguments.has(f.arguments) {
+		return errMalformed
+	}
+	limit := callLimit
+	if f.change {
+		if len(c.arguments.rest) > maxTemplate {
+			return refusal(pkcs11.CKR_DEVICE_MEMORY, "the attributes have more than %d bytes", maxTemplate)
+		}
+		limit = changeLimit
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	c.ctx = ctx
+	return f.run(c)
+}
+
+// result adds a result, with its size.
+func (c *call) result(data []byte) { c.results = append(c.results, field{uint64(len(data)), data}) }
+
+// Labels need not be UTF-8. The options are constants, so there is no error.
+var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
+
+// keep has the module store a record.
+func keep[T operation | p11client.Object](c *call, number uint64, record *T) {
+	data, _ := cbor.Marshal(record) // these types always encode
+	c.records = append(c.records, field{number, data})
+}
+
+// forget has the module remove a record.
+func (c *call) forget(number uint64) { c.records = append(c.records, field{number: number}) }

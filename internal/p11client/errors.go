@@ -1,0 +1,77 @@
+package p11client
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// A Code is the kind of a failure. Where the signing API has the same kind, it has the same code.
+type Code string
+
+// Refusals. Another node would decide the same.
+const (
+	Invalid       Code = "invalid"        // the request is malformed, or does not fit the key
+	UnknownClient Code = "unknown_client" // never enrolled, or revoked
+	Expired       Code = "expired"
+	Suspended     Code = "suspended"
+	WrongPIN      Code = "wrong_pin"
+	RightDenied   Code = "right_denied" // the client lacks the right
+	KeyDenied     Code = "key_denied"   // the key is not among those of the client
+	UseDenied     Code = "use_denied"   // the key's purpose, or a policy, forbids it
+	KeyUnusable   Code = "key_unusable" // the key's attributes forbid it
+	BadCiphertext Code = "bad_ciphertext"
+	Conflict      Code = "conflict" // another key has the name
+)
+
+// Failures of one node, which has changed nothing. Another node may succeed.
+const (
+	NoKey       Code = "no_key"
+	SlotClosed  Code = "slot_closed"
+	Busy        Code = "busy"
+	Throttled   Code = "throttled"
+	NotMember   Code = "not_member"
+	Unsupported Code = "unsupported" // by its HSM, or by its version of Keyferry
+	Unavailable Code = "unavailable"
+)
+
+// Incomplete means that a change was started and is not confirmed. It must not be repeated on another node.
+const Incomplete Code = "incomplete"
+
+// Local reports whether another node may succeed.
+func (c Code) Local() bool {
+	switch c {
+	case NoKey, SlotClosed, Busy, Throttled, NotMember, Unsupported, Unavailable:
+		return true
+	}
+	return false
+}
+
+// An Error is a node's answer to a request that it did not carry out.
+type Error struct {
+	Code    Code          `cbor:"1,keyasint"`
+	Message string        `cbor:"2,keyasint"`
+	Retry   time.Duration `cbor:"3,keyasint,omitempty"` // when to ask this node again
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// Errorf returns an Error.
+func Errorf(code Code, format string, args ...any) *Error {
+	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// CodeOf returns the code of an error: empty for nil, and Unavailable for one that no node has sent.
+func CodeOf(err error) Code {
+	if err == nil {
+		return ""
+	}
+	return asError(err).Code
+}
+
+func asError(err error) *Error {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e
+	}
+	return &Error{Code: Unavailable, Message: err.Error()}
+}

@@ -1,0 +1,170 @@
+package failover
+
+import (
+	"context"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+const (
+	firstPause = 25 * time.Millisecond // before a node that has failed is asked again
+	maxPause   = 500 * time.Millisecond
+	avoidFor   = time.Second // after a node could not do a kind of request
+)
+
+// A question is a request that any number of nodes may get.
+type question[Q, R any] struct {
+	slot   *Slot
+	op     p11client.Op[Q, R]
+	key    string
+	nodes  []*node
+	frame  []byte
+	frames map[*node][]byte // instead of frame, for these nodes
+	once   bool             // give up as soon as each node has failed
+}
+
+func (q question[Q, R]) kind() kind { return kind{q.op.Name, q.key} }
+
+func (q question[Q, R]) frameFor(n *node) []byte {
+	if frame, ok := q.frames[n]; ok {
+		return frame
+	}
+	return q.frame
+}
+
+// An attempt is an exchange that counts for the load of its node.
+type attempt struct {
+	exchange
+	place   int // see begin
+	hasTurn bool
+}
+
+// ask returns the first answer, and the exchange that has brought it. While the best node answers in time, everything happens in
+// the caller's goroutine.
+func (q question[Q, R]) ask(ctx context.Context) (reply R, by exchange, err error) {
+	if len(q.nodes) == 0 {
+		return reply, by, errNotEnrolled
+	}
+	if err := ctx.Err(); err != nil {
+		return reply, by, err
+	}
+	s, k, start := q.slot, q.kind(), time.Now()
+	s.mu.Lock()
+	least := fastest(q.nodes, k)
+	n := choose(q.nodes, k, least, start, nil)
+	a := attempt{exchange: exchange{node: n, frame: q.frameFor(n)}, place: n.begin(start)}
+	wait := min(n.silence(k, least), stuckAfter)
+	var c *conn
+	select {
+	case n.turns <- struct{}{}:
+		a.hasTurn, c = true, n.take()
+	default:
+	}
+	s.mu.Unlock()
+
+	if c != nil {
+		if a.send(c, start); a.err == nil {
+			c.SetReadDeadline(start.Add(wait))
+			reply, a.err = q.op.Receive(c.Conn)
+		}
+		if a.err == nil {
+			now := time.Now()
+			s.mu.Lock()
+			n.put(c, now)
+			n.succeeded(k, start, now, a.place == 1)
+			s.mu.Unlock()
+			<-n.turns
+			return reply, a.exchange, nil
+		}
+	}
+	return q.race(ctx, a, start)
+}
+
+var errNotEnrolled = p11client.Errorf(p11client.UnknownClient, `this machine is not enrolled: run "keyferry-client enroll"`)
+
+type result[R any] struct {
+	reply R
+	by    exchange
+	err   error
+}
+
+// finish completes an attempt. It outlives the question, so that a node's load includes requests that others have answered.
+func (q question[Q, R]) finish(a attempt, results chan<- result[R]) {
+	n := a.node
+	ctx, cancel := context.WithTimeout(n.life, Patience)
+	defer cancel()
+	r := result[R]{err: errOver}
+	if !a.hasTurn {
+		select {
+		case n.turns <- struct{}{}:
+			a.hasTurn = true
+		case <-a.over:
+		}
+	}
+	if a.hasTurn {
+		r.reply, r.err = complete(ctx, q.op, &a.exchange)
+		<-n.turns
+	}
+	r.by = a.exchange
+
+	now := time.Now()
+	q.slot.mu.Lock()
+	if r.err == nil {
+		n.succeeded(q.kind(), a.sent, now, a.place == 1)
+	} else if n.waiting--; refused(r.err) {
+		n.quiet = now
+	} else if answered(r.err) && p11client.CodeOf(r.err) != p11client.Busy {
+		n.measure(q.kind()).avoid = now.Add(max(avoidFor, retryAfter(r.err)))
+	}
+	q.slot.mu.Unlock()
+	results <- r
+}
+
+// race goes on with a question whose first attempt has failed, is late, or has no connection yet.
+func (q question[Q, R]) race(ctx context.Context, first attempt, start time.Time) (none R, by exchange, err error) {
+	s, k := q.slot, q.kind()
+	over := make(chan struct{})
+	defer close(over)
+	results := make(chan result[R], len(q.nodes)) // each node has at most one attempt
+	t := newTries(q.nodes)
+	launch := func(a attempt) {
+		a.over = over
+		t.of[a.node].running, t.of[a.node].place = true, a.place
+		go q.finish(a, results)
+	}
+	launch(first)
+	launched := start
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case r := <-results:
+			if r.err == nil {
+				return r.reply, r.by, nil
+			}
+			if err := t.failed(ctx, s, k, r.by.node, r.err); err != nil {
+				return none, by, err
+			}
+		case <-timer.C:
+		case <-ctx.Done():
+			return none, by, t.giveUp()
+		case <-s.life.Done():
+			return none, by, p11client.Errorf(p11client.Unavailable, "the agent is stopping")
+		}
+
+		now := time.Now()
+		s.mu.Lock()
+		if now.Sub(start) >= Patience || q.once && t.allFailed() {
+			s.mu.Unlock()
+			return none, by, t.giveUp()
+		}
+		least := fastest(q.nodes, k)
+		if n := t.next(s, k, least, now, now.Sub(launched)); n != nil {
+			launch(attempt{exchange: exchange{node: n, frame: q.frameFor(n)}, place: n.begin(now)})
+			launched = now
+		}
+		timer.Reset(min(t.pause(k, least, now), Patience-now.Sub(start)))
+		s.mu.Unlock()
+	}
+}

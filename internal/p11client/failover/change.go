@@ -1,0 +1,239 @@
+package failover
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+const (
+	maxChanges    = 16               // in flight
+	changeTimeout = 10 * time.Minute // on a node that keeps answering: a small HSM needs minutes for an RSA key
+	newFor        = 10 * time.Minute // how long a key counts as new
+	temporaryFor  = 24 * time.Hour   // after that, its node is found by asking all
+)
+
+// A home is the node that has created a key.
+type home struct {
+	node      *node
+	public    []byte
+	temporary bool
+	until     time.Time
+}
+
+// nodesFor returns the nodes that may have a key.
+func (s *Slot) nodesFor(key string) []*node {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if h := s.homes[key]; h.temporary && h.node.life.Err() == nil {
+		return []*node{h.node}
+	}
+	return s.holders
+}
+
+func newRequestID() (id p11client.RequestID) {
+	rand.Read(id[:])
+	return id
+}
+
+// Generate implements remote.Slot.
+func (s *Slot) Generate(ctx context.Context, p p11client.Proof, r p11client.Generate) ([]p11client.Object, error) {
+	r.Request = newRequestID()
+	changed, err := change(ctx, s, p11client.OpGenerate, "", p, r)
+	return changed.Objects, err
+}
+
+// Keep implements remote.Slot.
+func (s *Slot) Keep(ctx context.Context, p p11client.Proof, r p11client.Keep) ([]p11client.Object, error) {
+	r.Request = newRequestID()
+	changed, err := change(ctx, s, p11client.OpKeep, r.Key, p, r)
+	return changed.Objects, err
+}
+
+// Store implements remote.Slot.
+func (s *Slot) Store(ctx context.Context, p p11client.Proof, r p11client.Store) ([]p11client.Object, error) {
+	r.Request = newRequestID()
+	changed, err := change(ctx, s, p11client.OpStore, s.newKeyOf(r.Object), p, r)
+	return changed.Objects, err
+}
+
+// Rename implements remote.Slot.
+func (s *Slot) Rename(ctx context.Context, p p11client.Proof, r p11client.Rename) ([]p11client.Object, error) {
+	r.Request = newRequestID()
+	changed, err := change(ctx, s, p11client.OpRename, r.Ref, p, r)
+	return changed.Objects, err
+}
+
+// Destroy implements remote.Slot.
+func (s *Slot) Destroy(ctx context.Context, p p11client.Proof, r p11client.Destroy) error {
+	r.Request = newRequestID()
+	if r.Temporary {
+		return s.discard(ctx, p, r)
+	}
+	changed, err := change(ctx, s, p11client.OpDestroy, r.Ref, p, r)
+	if err == nil {
+		s.view.destroyed(identity{r.Class, r.Ref}, changed.Index)
+	}
+	return err
+}
+
+// discard destroys a session object. A program that closes its session does not wait for a node that is down: a temporary key ends
+// with its node, or when it is not used.
+func (s *Slot) discard(ctx context.Context, p p11client.Proof, r p11client.Destroy) error {
+	s.mu.Lock()
+	h, known := s.homes[r.Ref]
+	s.mu.Unlock()
+	if known {
+		if _, down := h.node.downFor(); down {
+			return nil
+		}
+		if _, err := h.node.hello(ctx, helloTimeout); !answered(err) {
+			return nil
+		}
+	}
+	_, err := change(ctx, s, p11client.OpDestroy, r.Ref, p, r)
+	return err
+}
+
+// newKeyOf returns the new permanent key that a certificate or public key belongs to, if there is one.
+func (s *Slot) newKeyOf(o p11client.Object) string {
+	public := o.Value
+	if c, err := x509.ParseCertificate(o.Value); err == nil {
+		public = c.RawSubjectPublicKeyInfo
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key, h := range s.homes {
+		if !h.temporary && bytes.Equal(h.public, public) {
+			return key
+		}
+	}
+	return ""
+}
+
+// change has one node make a change to the object ref. It turns to another node only while it is certain that nothing has happened.
+func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Changed], ref string, p p11client.Proof, request Q) (changed p11client.Changed, err error) {
+	defer func() { s.note(ctx, op.Name, err) }()
+	frame, err := op.Encode(p, request)
+	if err != nil {
+		return changed, err
+	}
+	defer clear(frame)
+	select {
+	case s.changing <- struct{}{}:
+		defer func() { <-s.changing }()
+	case <-ctx.Done():
+		return changed, ctx.Err()
+	}
+	t, k := newTries(s.nodesFor(ref)), kind{op: op.Name}
+	if len(t.nodes) == 0 {
+		return changed, errNotEnrolled
+	}
+	for start := time.Now(); time.Since(start) < Patience && ctx.Err() == nil && s.life.Err() == nil; {
+		n := s.writerFor(ref, t)
+		if n == nil {
+			time.Sleep(firstPause)
+			continue
+		}
+		// A frozen node would leave the outcome unknown, so it must answer first. The last one left gets more time.
+		limit := quickTimeout
+		if t.of[n].err != nil || len(t.nodes) == 1 {
+			limit = helloTimeout
+		}
+		if _, err = n.hello(ctx, limit); err == nil {
+			if changed, err = deliver(ctx, op, n, frame); err == nil {
+				s.changed(n, changed)
+				return changed, nil
+			}
+		}
+		if err := t.failed(ctx, s, k, n, err); err != nil {
+			return p11client.Changed{}, err
+		}
+	}
+	return p11client.Changed{}, t.giveUp()
+}
+
+// writerFor returns the node to try next for a change, or nil if each needs a pause. Changes stay on one node where they can, because
+// that node has the earlier ones.
+func (s *Slot) writerFor(ref string, t *tries) *node {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	for _, n := range slices.Concat([]*node{s.homes[ref].node, s.writer}, t.nodes) {
+		if slices.Contains(t.nodes, n) && t.of[n].err == nil && n.down.IsZero() && n.problem == "" {
+			return n
+		}
+	}
+	var next *node
+	for _, n := range t.nodes {
+		if again := t.of[n].again; !now.Before(again) && (next == nil || again.Before(t.of[next].again)) {
+			next = n
+		}
+	}
+	return next
+}
+
+// deliver sends a change to a node, and repeats it there until the outcome is known. Otherwise the error is remote.Incomplete.
+func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], n *node, frame []byte) (p11client.Changed, error) {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	go func() {
+		defer cancel()
+		for sleep(ctx, maxPause) && n.life.Err() == nil {
+			if d, down := n.downFor(); down && d >= Patience {
+				return
+			}
+		}
+	}()
+	x := exchange{node: n, frame: frame}
+	var lost time.Time
+	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+		changed, err := complete(ctx, op, &x)
+		code := p11client.CodeOf(err)
+		if err == nil || !x.lost || code == p11client.Incomplete {
+			return changed, err
+		}
+		if lost.IsZero() {
+			lost = time.Now()
+		}
+		// No answer to a repetition shows that the first request did nothing: a node that has restarted has forgotten it.
+		if refused(err) || code == p11client.NoKey || time.Since(lost) >= Patience || !sleep(ctx, pause) {
+			return changed, p11client.Errorf(p11client.Incomplete, "the node %s has got the change, and has not confirmed it (%v): look at the slot before you repeat it", n.name, err)
+		}
+	}
+}
+
+// sleep reports whether d has passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// changed records a change that a node has confirmed.
+func (s *Slot) changed(n *node, c p11client.Changed) {
+	s.view.stored(c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(s.homes, func(_ string, h home) bool { return now.After(h.until) })
+	s.writer = n
+	for _, o := range c.Objects {
+		h := home{n, o.Value, o.Temporary, now.Add(newFor)}
+		if o.Temporary {
+			h.until = now.Add(temporaryFor)
+		}
+		if o.Class == p11client.PrivateKey { // its public key has the same Ref
+			s.homes[o.Ref] = h
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package failover
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+const (
+	maxRequests = 64 // in flight to one node, and so its connections
+	dialTimeout = 3 * time.Second
+	sendTimeout = 2 * time.Second
+	maxIdle     = p11client.Idle / 2
+)
+
+// A node is one member of the cluster, with the connections to it.
+type node struct {
+	slot  *Slot
+	name  string
+	life  context.Context
+	end   context.CancelFunc
+	turns chan struct{} // one for each request in flight
+	wake  chan struct{} // for watch
+
+	// Guarded by slot.mu.
+	routes   []p11client.Node // the ways to reach it
+	address  string           // that worked last
+	idle     []*conn          // the most recently used one last
+	unknown  *tls.Certificate // a certificate of the client that the node does not know
+	down     time.Time        // since when it cannot be reached; zero if it can
+	problem  string           // why it cannot use the slot, as it has said last
+	waiting  int              // requests without an answer
+	quiet    time.Time        // since when it has answered none of them
+	measures map[kind]*measure
+}
+
+type conn struct {
+	*p11client.Conn
+	certificate *tls.Certificate
+	rested      time.Time // when it was put into the pool; zero for a new one
+}
+
+func (s *Slot) newNode(name string, routes []p11client.Node) *node {
+	n := &node{slot: s, name: name, routes: routes, turns: make(chan struct{}, maxRequests), wake: make(chan struct{}, 1), measures: map[kind]*measure{}}
+	n.life, n.end = context.WithCancel(s.life)
+	go n.watch()
+	return n
+}
+
+func routesTo(member p11client.Node, address string) []p11client.Node {
+	if address == "" || address == member.Address {
+		return []p11client.Node{member}
+	}
+	given := member
+	given.Address = address
+	return []p11client.Node{given, member}
+}
+
+// certificate returns the one to show to the node. The caller holds slot.mu.
+func (n *node) certificate() *tls.Certificate {
+	client := n.slot.client.Load()
+	if client.Previous != nil && n.unknown == client.Certificate {
+		return client.Previous
+	}
+	return client.Certificate
+}
+
+// take returns a pooled connection, or nil. The caller holds slot.mu.
+func (n *node) take() *conn {
+	for i, c := range slices.Backward(n.idle) {
+		if c.certificate == n.certificate() {
+			n.idle = slices.Delete(n.idle, i, i+1)
+			return c
+		}
+	}
+	return nil
+}
+
+// put returns a connection on which the node has answered. The caller holds slot.mu.
+func (n *node) put(c *conn, now time.Time) {
+	if len(n.idle) >= maxRequests || n.life.Err() != nil {
+		go c.Close()
+		return
+	}
+	c.rested = now
+	n.idle = append(n.idle, c)
+}
+
+// prune closes the pooled connections that have rested for age, or whose certificate is out of use. It returns how many remain.
+func (n *node) prune(age time.Duration) int {
+	n.slot.mu.Lock()
+	defer n.slot.mu.Unlock()
+	n.idle = slices.DeleteFunc(n.idle, func(c *conn) bool {
+		if time.Since(c.rested) < age && c.certificate == n.certificate() {
+			return false
+		}
+		go c.Close() // TLS writes an alert, which can block
+		return true
+	})
+	return len(n.idle)
+}
+
+// dial makes a connection, by the route that worked last or else by another.
+func (n *node) dial(ctx context.Context, certificate *tls.Certificate) (*conn, error) {
+	n.slot.mu.Lock()
+	routes := slices.Clone(n.routes)
+	if routes[0].Address != n.address && routes[len(routes)-1].Address == n.address {
+		slices.Reverse(routes)
+	}
+	n.slot.mu.Unlock()
+	var failure error
+	for i, route := range routes {
+		limit := dialTimeout
+		if deadline, ok := ctx.Deadline(); ok {
+			limit = min(limit, time.Until(deadline)/time.Duration(len(routes)-i))
+		}
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		c, err := n.slot.config.Dial(ctx, route, certificate)
+		cancel()
+		if err == nil {
+			n.slot.mu.Lock()
+			n.address = route.Address
+			n.slot.mu.Unlock()
+			return &conn{Conn: c, certificate: certificate}, nil
+		}
+		if err = fmt.Errorf("%s: %w", route.Address, Plain(err)); failure != nil {
+			err = fmt.Errorf("%w, and %w", failure, err)
+		}
+		failure = err
+	}
+	return nil, failure
+}
+
+var (
+	errNoAnswer = errors.New("it does not answer")
+	errClosed   = errors.New("it has closed the connection")
+)
+
+// Plain returns the cause of an error of the network, without addresses and names of system calls.
+func Plain(err error) error {
+	if e, ok := errors.AsType[*net.DNSError](err); ok {
+		return fmt.Errorf("its name cannot be resolved (%s)", e.Err)
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+		return errNoAnswer
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errClosed
+	}
+	if e, ok := errors.AsType[*os.SyscallError](err); ok {
+		return e.Err
+	}
+	return err
+}
+
+// reached records whether the node can be reached.
+func (n *node) reached(err error) {
+	n.slot.mu.Lock()
+	wasDown := !n.down.IsZero()
+	if err == nil {
+		n.down = time.Time{}
+	} else if !wasDown {
+		n.down = time.Now()
+	}
+	n.slot.mu.Unlock()
+	switch {
+	case err == nil && wasDown:
+		n.slot.config.Log.Info("a node answers again", "node", n.name)
+	case err != nil && !wasDown && n.life.Err() == nil:
+		n.slot.config.Log.Warn("a node cannot be reached", "node", n.name, "error", err)
+		n.prune(0)
+		select {
+		case n.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// downFor returns how long the node has been unreachable, and whether it is.
+func (n *node) downFor() (time.Duration, bool) {
+	n.slot.mu.Lock()
+	defer n.slot.mu.Unlock()
+	return time.Since(n.down), !n.down.IsZero()
+}

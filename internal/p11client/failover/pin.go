@@ -1,0 +1,65 @@
+package failover
+
+import (
+	"context"
+	"crypto/hmac"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+// wrongPINPause is how long a user waits for the next attempt after a wrong PIN. A right PIN waits too, or else the delay itself
+// would be the answer. Other users do not, so that nobody can keep them from logging in.
+const wrongPINPause = time.Second
+
+type pinCheck struct {
+	accepted atomic.Pointer[p11client.Proof] // by a node; a client's PIN never changes
+	gates    sync.Map                        // for each user, a channel that is full during an attempt and its pause
+}
+
+// Login implements remote.Slot.
+func (s *Slot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+	g, _ := s.pin.gates.LoadOrStore(userOf(ctx), make(chan struct{}, 1))
+	gate := g.(chan struct{})
+	select {
+	case gate <- struct{}{}:
+	case <-ctx.Done():
+		return nil, s.note(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.Throttled, "too many attempts of this user to log in are waiting"))
+	}
+	proof := p11client.NewProof(s.config.Secret, pin)
+	err := s.Check(ctx, proof)
+	if p11client.CodeOf(err) == p11client.WrongPIN {
+		time.AfterFunc(wrongPINPause, func() { <-gate })
+	} else {
+		<-gate
+	}
+	if err != nil {
+		return nil, err
+	}
+	return proof, nil
+}
+
+// Check implements remote.Slot. It needs no pause: without the agent's secret, a proof is no way to try a PIN.
+func (s *Slot) Check(ctx context.Context, p p11client.Proof) error {
+	if accepted := s.pin.accepted.Load(); accepted != nil {
+		if hmac.Equal(*accepted, p) {
+			return nil
+		}
+		return s.note(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.WrongPIN, "this is not the PIN of the client %s", s.Welcome().Client))
+	}
+	frame, err := p11client.OpLogin.Encode(p, p11client.None{})
+	if err == nil {
+		all, _ := s.members()
+		_, _, err = question[p11client.None, p11client.None]{slot: s, op: p11client.OpLogin, frame: frame, nodes: all}.ask(ctx)
+	}
+	if err == nil {
+		accepted := slices.Clone(p)
+		s.pin.accepted.Store(&accepted)
+	}
+	return s.note(ctx, p11client.OpLogin.Name, err)
+}

@@ -1,0 +1,159 @@
+// Package failover makes the nodes of a cluster look like one slot. It spreads requests over them, and hides nodes that fail.
+//
+// Requests that change nothing go to the next node when one fails or is silent (ask.go, choose.go). A change stays on one node
+// unless that node says that it did nothing (change.go). Listings are merged so that a node that is behind does no harm (view.go).
+package failover
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+// Patience is how long a request is tried without success.
+const Patience = 20 * time.Second
+
+// A Client is what an agent knows of itself and of its cluster.
+type Client struct {
+	Welcome     p11client.Welcome
+	Certificate *tls.Certificate
+	Previous    *tls.Certificate  // for nodes that do not know Certificate; may be nil
+	Addresses   map[string]string // by the name of a node: tried before the address that it advertises
+}
+
+// A Dialer is remote.Dial, or takes its place in tests.
+type Dialer func(context.Context, p11client.Node, *tls.Certificate) (*p11client.Conn, error)
+
+// Config is what does not change during the life of a Slot.
+type Config struct {
+	Secret []byte // see remote.NewProof
+	Log    *slog.Logger
+	Heard  func(p11client.Welcome) // gets what nodes answer in the background; may be nil
+
+	Dial Dialer // remote.Dial if nil
+}
+
+// A Slot implements remote.Slot.
+type Slot struct {
+	config Config
+	life   context.Context
+	end    context.CancelFunc
+	client atomic.Pointer[Client]
+	pin    pinCheck
+	view   view
+
+	changing chan struct{} // bounds the connections of changes
+
+	mu       sync.Mutex // also guards the state of the nodes
+	nodes    []*node    // replaced, never changed
+	holders  []*node    // those that have the slot, or all if none has
+	homes    map[string]home
+	writer   *node // has made the last change
+	credit   int   // for asking a second node although the first is not silent
+	failures []Failure
+}
+
+var _ p11client.Slot = (*Slot)(nil)
+
+// New connects to the client's nodes in the background, until Close.
+func New(config Config, client Client) *Slot {
+	if config.Dial == nil {
+		config.Dial = p11client.Dial
+	}
+	s := &Slot{config: config, homes: map[string]home{}, credit: maxCredit, changing: make(chan struct{}, maxChanges)}
+	s.view.turn = make(chan struct{}, 1)
+	s.life, s.end = context.WithCancel(context.Background())
+	s.Update(client)
+	return s
+}
+
+// Close ends all connections and requests.
+func (s *Slot) Close() { s.end() }
+
+// Update replaces what is known of the client. Nodes that stay keep their connections.
+func (s *Slot) Update(client Client) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.client.Store(&client)
+	var nodes, holders []*node
+	for _, member := range client.Welcome.Nodes {
+		routes := routesTo(member, client.Addresses[member.Name])
+		var n *node
+		if i := slices.IndexFunc(s.nodes, func(n *node) bool { return n.name == member.Name }); i >= 0 {
+			n = s.nodes[i]
+			n.routes = routes
+		} else {
+			n = s.newNode(member.Name, routes)
+		}
+		nodes = append(nodes, n)
+		if member.HasSlot {
+			holders = append(holders, n)
+		}
+	}
+	for _, n := range s.nodes {
+		if !slices.Contains(nodes, n) {
+			n.end()
+		}
+	}
+	if len(holders) == 0 {
+		holders = nodes // they can say why
+	}
+	s.nodes, s.holders = nodes, holders
+}
+
+// members returns all nodes, and those that requests for the slot go to.
+func (s *Slot) members() (all, holders []*node) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.nodes, s.holders
+}
+
+// Welcome implements remote.Slot.
+func (s *Slot) Welcome() p11client.Welcome { return s.client.Load().Welcome }
+
+// Sign implements remote.Slot.
+func (s *Slot) Sign(ctx context.Context, p p11client.Proof, r p11client.Sign) ([]byte, error) {
+	data, err := call(ctx, s, p11client.OpSign, r.Key, p, r)
+	return data.Bytes, err
+}
+
+// Decrypt implements remote.Slot.
+func (s *Slot) Decrypt(ctx context.Context, p p11client.Proof, r p11client.Decrypt) ([]byte, error) {
+	data, err := call(ctx, s, p11client.OpDecrypt, r.Key, p, r)
+	return data.Bytes, err
+}
+
+// Random implements remote.Slot.
+func (s *Slot) Random(ctx context.Context, length int) ([]byte, error) {
+	data, err := call(ctx, s, p11client.OpRandom, "", nil, p11client.Random{Length: length})
+	return data.Bytes, err
+}
+
+// call sends a request that changes nothing to the nodes that may have its key.
+func call[Q, R any](ctx context.Context, s *Slot, op p11client.Op[Q, R], key string, p p11client.Proof, request Q) (reply R, err error) {
+	frame, err := op.Encode(p, request)
+	if err == nil {
+		reply, _, err = question[Q, R]{slot: s, op: op, key: key, frame: frame, nodes: s.nodesFor(key)}.ask(ctx)
+	}
+	return reply, s.note(ctx, op.Name, err)
+}
+
+// Renew registers the next certificate. It returns the one that the node has accepted for this, which stays valid.
+func (s *Slot) Renew(ctx context.Context, next *tls.Certificate) (*tls.Certificate, error) {
+	frame, err := p11client.OpRenew.Encode(nil, p11client.Renew{Certificate: next.Certificate[0]})
+	if err != nil {
+		return nil, err
+	}
+	all, _ := s.members()
+	_, by, err := question[p11client.Renew, p11client.Welcome]{slot: s, op: p11client.OpRenew, frame: frame, nodes: all}.ask(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return by.certificate, nil
+}

@@ -1,0 +1,130 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+// tries is what one request has got from each node.
+type tries struct {
+	nodes     []*node
+	of        map[*node]*try
+	overruled error // the refusal of a node that is behind
+}
+
+type try struct {
+	running bool
+	place   int
+	err     error
+	pause   time.Duration
+	again   time.Time
+}
+
+func newTries(nodes []*node) *tries {
+	t := &tries{nodes: nodes, of: map[*node]*try{}}
+	for _, n := range nodes {
+		t.of[n] = new(try)
+	}
+	return t
+}
+
+func retryAfter(err error) time.Duration {
+	if e, ok := err.(*p11client.Error); ok {
+		return e.Retry
+	}
+	return 0
+}
+
+// failed records a node's failure. It returns an error if that ends the request.
+func (t *tries) failed(ctx context.Context, s *Slot, k kind, n *node, err error) error {
+	try := t.of[n]
+	try.running, try.err = false, err
+	try.pause = min(max(2*try.pause, firstPause), maxPause)
+	try.again = time.Now().Add(max(try.pause, retryAfter(err)))
+	if refused(err) {
+		if t.overruled != nil || !dependsOnState(p11client.CodeOf(err)) {
+			return err
+		}
+		if t.nodes = ahead(ctx, n, t.nodes); len(t.nodes) == 0 {
+			return err
+		}
+		t.overruled = err
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		n.measure(k).avoid = time.Now().Add(avoidFor)
+		return nil
+	}
+	for _, n := range t.nodes {
+		if code := p11client.CodeOf(t.of[n].err); code != p11client.NoKey && code != p11client.Unsupported {
+			return nil
+		}
+	}
+	return t.giveUp()
+}
+
+// allFailed reports whether each node has failed or is down. The caller holds slot.mu.
+func (t *tries) allFailed() bool {
+	return !slices.ContainsFunc(t.nodes, func(n *node) bool { return t.of[n].err == nil && n.down.IsZero() })
+}
+
+// next returns the node to ask now, if any. waited is the time since the last one was asked. The caller holds slot.mu.
+func (t *tries) next(s *Slot, k kind, least time.Duration, now time.Time, waited time.Duration) *node {
+	running, hope, stuck := false, false, max(stuckAfter, 3*least)
+	for _, n := range t.nodes {
+		if t.of[n].running {
+			running, hope = true, hope || !n.silent(k, least, now)
+			stuck = max(stuck, 2*least*time.Duration(t.of[n].place)) // a queue explains a wait
+		}
+	}
+	n := choose(t.nodes, k, least, now, func(n *node) bool {
+		return !t.of[n].running && !now.Before(t.of[n].again) && (!running || n.down.IsZero())
+	})
+	switch {
+	case n == nil || !running || !hope && !n.silent(k, least, now):
+		return n
+	case waited >= stuck && s.credit >= duplicate:
+		s.credit -= duplicate
+		return n
+	}
+	return nil
+}
+
+// pause returns when next may have another result. The caller holds slot.mu.
+func (t *tries) pause(k kind, least time.Duration, now time.Time) time.Duration {
+	pause := minSilence
+	for _, n := range t.nodes {
+		at := t.of[n].again
+		if t.of[n].running {
+			at = n.quiet.Add(n.silence(k, least))
+		}
+		if at.After(now) {
+			pause = min(pause, at.Sub(now))
+		}
+	}
+	return pause
+}
+
+// giveUp returns an error with each node's reason. It has their code if they agree.
+func (t *tries) giveUp() error {
+	var reasons []string
+	var codes []p11client.Code
+	for _, n := range t.nodes {
+		err := cmp.Or(t.of[n].err, errNoAnswer)
+		reasons = append(reasons, fmt.Sprintf("%s: %v", n.name, err))
+		codes = append(codes, p11client.CodeOf(err))
+	}
+	slices.Sort(codes)
+	code := p11client.Unavailable
+	if codes = slices.Compact(codes); len(codes) == 1 {
+		code = codes[0]
+	} else if slices.Equal(codes, []p11client.Code{p11client.NoKey, p11client.Unsupported}) {
+		code = p11client.Unsupported // by the nodes that have the key
+	}
+	return p11client.Errorf(code, "no node could do it (%s)", strings.Join(reasons, "; "))
+}

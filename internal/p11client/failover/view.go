@@ -1,0 +1,210 @@
+package failover
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+const (
+	// floorFor is how long a listing must have the highest index seen. It is limited, because a restored cluster counts from the start.
+	floorFor = time.Minute
+	// ownFor is how long a change of this agent overrules listings that are not complete.
+	ownFor = 24 * time.Hour
+)
+
+// A view is the permanent objects of the slot, from the listings of nodes and the changes of this agent.
+type view struct {
+	objects atomic.Pointer[p11client.Objects] // sorted by identity; nil before the first listing
+
+	turn     chan struct{} // full during a refresh; guards the following three
+	finished uint64
+	err      error
+	last     map[*node]p11client.Listing
+	started  atomic.Uint64
+
+	mu      sync.Mutex
+	own     map[identity]ownChange
+	changes uint64 // made by this agent
+	floor   uint64
+	floorAt time.Time
+	source  []p11client.Object // of the complete listing that objects is equal to, if there is one
+}
+
+type identity struct {
+	class p11client.Class
+	ref   string
+}
+
+func identify(o p11client.Object) identity { return identity{o.Class, o.Ref} }
+
+type ownChange struct {
+	object *p11client.Object // nil if it was destroyed
+	number uint64
+	at     time.Time
+}
+
+func equal(a, b p11client.Object) bool {
+	return identify(a) == identify(b) && a.Label == b.Label && a.Usage == b.Usage &&
+		bytes.Equal(a.ID, b.ID) && bytes.Equal(a.Subject, b.Subject) && bytes.Equal(a.Value, b.Value)
+}
+
+// A mark is the state of a view when listings were requested.
+type mark struct{ changes, floor uint64 }
+
+func (v *view) mark() mark {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if time.Since(v.floorAt) > floorFor {
+		v.floor = 0
+	}
+	return mark{v.changes, v.floor}
+}
+
+func (v *view) raise(index uint64) {
+	if index >= v.floor {
+		v.floor, v.floorAt = index, time.Now()
+	}
+}
+
+// replace makes a listing the view, and reports whether it is complete and recent enough for that.
+func (v *view) replace(l p11client.Listing, since mark) bool {
+	if !l.Complete || l.Index < since.floor {
+		return false
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.raise(l.Index)
+	if len(v.source) > 0 && slices.EqualFunc(v.source, l.Objects, equal) {
+		return true
+	}
+	all := index(l.Objects)
+	for id, own := range v.own {
+		o, listed := all[id]
+		if own.number <= since.changes && (listed != (own.object != nil) || listed && !equal(o, *own.object)) {
+			delete(v.own, id) // somebody has changed it again
+		}
+	}
+	v.publish(all)
+	if v.changes == since.changes {
+		v.source = l.Objects
+	}
+	return true
+}
+
+// merge adds what nodes have that may be behind. It removes nothing, and takes other names only if all listings agree on them.
+func (v *view) merge(listings []p11client.Listing) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	slices.SortStableFunc(listings, func(a, b p11client.Listing) int { return cmp.Compare(b.Index, a.Index) })
+	all, known := v.current(), v.current()
+	seen := map[identity]bool{}
+	for _, l := range listings {
+		for _, o := range l.Objects {
+			id := identify(o)
+			old, isKnown := known[id]
+			switch {
+			case o.Temporary || isKnown && l.Index < v.floor:
+				continue
+			case !seen[id]:
+				all[id] = o
+			case isKnown && !equal(all[id], o):
+				all[id] = old
+			}
+			seen[id] = true
+		}
+	}
+	v.publish(all)
+}
+
+// stored records the objects that this agent has created or renamed.
+func (v *view) stored(c p11client.Changed) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	changes := map[identity]*p11client.Object{}
+	for _, o := range c.Objects {
+		if !o.Temporary {
+			changes[identify(o)] = &o
+		}
+	}
+	v.record(changes, c.Index)
+}
+
+// destroyed records that this agent has destroyed an object. A public key and certificates go with their private key, and a public
+// key only with that.
+func (v *view) destroyed(id identity, index uint64) {
+	if id.class == p11client.PublicKey {
+		return
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	changes, all := map[identity]*p11client.Object{id: nil}, v.current()
+	if id.class == p11client.PrivateKey {
+		changes[identity{p11client.PublicKey, id.ref}] = nil
+		for other, o := range all {
+			if o.Class == p11client.Certificate && len(all[id].Value) > 0 && bytes.Contains(o.Value, all[id].Value) {
+				changes[other] = nil
+			}
+		}
+	}
+	v.record(changes, index)
+}
+
+// The following functions need v.mu.
+
+func (v *view) record(changes map[identity]*p11client.Object, index uint64) {
+	if len(changes) == 0 {
+		return
+	}
+	if v.own == nil {
+		v.own = map[identity]ownChange{}
+	}
+	maps.DeleteFunc(v.own, func(_ identity, c ownChange) bool { return time.Since(c.at) > ownFor })
+	v.changes++
+	for id, o := range changes {
+		v.own[id] = ownChange{o, v.changes, time.Now()}
+	}
+	v.raise(index)
+	if v.objects.Load() != nil {
+		v.publish(v.current())
+	}
+}
+
+func (v *view) current() map[identity]p11client.Object {
+	if known := v.objects.Load(); known != nil {
+		return index(known.All)
+	}
+	return index(nil)
+}
+
+func index(objects []p11client.Object) map[identity]p11client.Object {
+	all := make(map[identity]p11client.Object, len(objects))
+	for _, o := range objects {
+		if !o.Temporary {
+			all[identify(o)] = o
+		}
+	}
+	return all
+}
+
+// publish makes all, with the changes of this agent, the view.
+func (v *view) publish(all map[identity]p11client.Object) {
+	for id, own := range v.own {
+		if delete(all, id); own.object != nil {
+			all[id] = *own.object
+		}
+	}
+	sorted := slices.SortedFunc(maps.Values(all), func(a, b p11client.Object) int {
+		return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.Ref, b.Ref))
+	})
+	v.source = nil
+	if known := v.objects.Load(); known == nil || !slices.EqualFunc(known.All, sorted, equal) {
+		v.objects.Store(&p11client.Objects{All: sorted})
+	}
+}

@@ -1,0 +1,127 @@
+package failover
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+const (
+	helloEvery   = 10 * time.Second
+	helloFirst   = 100 * time.Millisecond // after a failure; doubles up to helloTrouble
+	helloTrouble = 2 * time.Second
+	helloTimeout = 3 * time.Second
+	quickTimeout = 500 * time.Millisecond // where a request waits for the result
+	warm         = 2                      // connections that are kept ready
+)
+
+// A request without fields cannot be too large.
+var helloFrame, _ = p11client.OpHello.Encode(nil, p11client.None{})
+
+// hello asks the node for its state. A node that only misses a short limit does not count as down.
+func (n *node) hello(ctx context.Context, limit time.Duration) (p11client.Welcome, error) {
+	results := make(chan result[p11client.Welcome], 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(n.life, helloTimeout)
+		defer cancel()
+		w, err := complete(ctx, p11client.OpHello, &exchange{node: n, frame: helloFrame})
+		if answered(err) {
+			n.slot.mu.Lock()
+			n.problem = w.Problem
+			n.slot.mu.Unlock()
+		}
+		results <- result[p11client.Welcome]{reply: w, err: err}
+	}()
+	select {
+	case r := <-results:
+		return r.reply, r.err
+	case <-time.After(limit):
+	case <-ctx.Done():
+	}
+	return p11client.Welcome{}, errNoAnswer
+}
+
+// watch finds out when the node fails or returns, and keeps connections ready, so that fail-over needs no handshake.
+func (n *node) watch() {
+	defer n.prune(0)
+	for pause := helloFirst; ; {
+		n.slot.mu.Lock()
+		n.unknown = nil // it may have caught up
+		n.slot.mu.Unlock()
+		n.prune(maxIdle)
+		w, err := n.hello(n.life, Patience)
+		if err == nil {
+			if heard := n.slot.config.Heard; heard != nil {
+				heard(w)
+			}
+			n.warmUp()
+		}
+		wait := helloEvery
+		switch {
+		case err == nil && w.Problem == "":
+			pause = helloFirst
+		case !refused(err):
+			wait, pause = pause, min(2*pause, helloTrouble)
+		}
+		select {
+		case <-time.After(wait):
+		case <-n.wake:
+		case <-n.life.Done():
+			return
+		}
+	}
+}
+
+func (n *node) warmUp() {
+	for range warm - n.prune(maxIdle) {
+		n.slot.mu.Lock()
+		certificate := n.certificate()
+		n.slot.mu.Unlock()
+		c, err := n.dial(n.life, certificate)
+		if err != nil {
+			return // the next hello decides what that means
+		}
+		n.slot.mu.Lock()
+		n.put(c, time.Now())
+		n.slot.mu.Unlock()
+	}
+}
+
+// dependsOnState reports whether a node may give a refusal only because it has not heard of a change.
+func dependsOnState(c p11client.Code) bool {
+	switch c {
+	case p11client.UnknownClient, p11client.Expired, p11client.Suspended, p11client.RightDenied, p11client.KeyDenied, p11client.UseDenied:
+		return true
+	}
+	return false
+}
+
+// ahead returns the nodes that know better than one that has refused: they are in contact with a majority, and have a newer state.
+// The refuser is asked last, so that a cluster that is merely busy does not make it look behind.
+func ahead(ctx context.Context, refuser *node, nodes []*node) []*node {
+	welcomes := make([]p11client.Welcome, len(nodes))
+	var wg sync.WaitGroup
+	for i, n := range nodes {
+		if _, down := n.downFor(); n != refuser && !down {
+			wg.Go(func() { welcomes[i], _ = n.hello(ctx, quickTimeout) })
+		}
+	}
+	wg.Wait()
+	if !slices.ContainsFunc(welcomes, func(w p11client.Welcome) bool { return w.Current }) {
+		return nil
+	}
+	own, err := refuser.hello(ctx, quickTimeout)
+	if err != nil && !refused(err) {
+		return nil
+	}
+	var better []*node
+	for i, w := range welcomes {
+		if w.Current && w.Index > own.Index {
+			better = append(better, nodes[i])
+		}
+	}
+	return better
+}

@@ -1,0 +1,120 @@
+package p11client
+
+// Operations on objects. All but list need the proof.
+var (
+	OpList     = Op[List, Listing]{"list"}
+	OpGenerate = Op[Generate, Changed]{"generate"}
+	OpKeep     = Op[Keep, Changed]{"keep"}
+	OpStore    = Op[Store, Changed]{"store"}
+	OpRename   = Op[Rename, Changed]{"rename"}
+	OpDestroy  = Op[Destroy, Changed]{"destroy"}
+)
+
+// A Class is a kind of object.
+type Class uint8
+
+// The classes that clients see.
+const (
+	PrivateKey Class = iota + 1
+	PublicKey
+	Certificate
+)
+
+// Usage is what a key may be used for. No key of a client wraps, unwraps or derives.
+type Usage uint8
+
+// The single usages.
+const (
+	UseSign    Usage = 1 << iota // for a public key: verify
+	UseDecrypt                   // for a public key: encrypt
+)
+
+// An Object is all that a client learns of a key or certificate.
+type Object struct {
+	Class Class `cbor:"1,keyasint"`
+
+	// Ref identifies the object within its class. It is the same on all nodes, and does not change with the object's names.
+	// For a private key it is the fingerprint.
+	Ref string `cbor:"2,keyasint"`
+
+	Label   string `cbor:"3,keyasint,omitempty"`
+	ID      []byte `cbor:"4,keyasint,omitempty"`
+	Subject []byte `cbor:"5,keyasint,omitempty"` // CKA_SUBJECT of a key
+	Value   []byte `cbor:"6,keyasint"`           // the certificate, or the SubjectPublicKeyInfo of a key
+	Usage   Usage  `cbor:"7,keyasint,omitempty"`
+
+	// Temporary marks a key that exists on one node only, until it is kept or destroyed: a session object of PKCS#11.
+	Temporary bool `cbor:"8,keyasint,omitempty"`
+}
+
+// List requests the objects that the client may see.
+type List struct {
+	Known string `cbor:"1,keyasint,omitempty"` // the Version of an earlier listing
+}
+
+// A Listing is what one node has.
+type Listing struct {
+	Version string   `cbor:"1,keyasint"`           // changes with the objects
+	Objects []Object `cbor:"2,keyasint,omitempty"` // left out if Version is List.Known
+	Index   uint64   `cbor:"3,keyasint"`           // of the replicated state
+
+	// Complete means that the node has verified that it has all changes that any client was told of. Only then is an object that it
+	// does not list gone.
+	Complete bool `cbor:"4,keyasint,omitempty"`
+}
+
+// A RequestID lets a node recognize a change that it has already made, when the request is sent again after a lost reply.
+type RequestID [16]byte
+
+// Generate creates a key pair. The node decides all other attributes.
+type Generate struct {
+	Request     RequestID `cbor:"1,keyasint"`
+	Type        string    `cbor:"2,keyasint"` // see package pubkey
+	Bits        int       `cbor:"3,keyasint,omitempty"`
+	Curve       string    `cbor:"4,keyasint,omitempty"`
+	Usage       Usage     `cbor:"5,keyasint"`
+	Label       string    `cbor:"6,keyasint,omitempty"`
+	ID          []byte    `cbor:"7,keyasint,omitempty"`
+	PublicLabel string    `cbor:"8,keyasint,omitempty"`
+	PublicID    []byte    `cbor:"9,keyasint,omitempty"`
+	Temporary   bool      `cbor:"10,keyasint,omitempty"`
+}
+
+// Keep makes a temporary key of the same client permanent.
+type Keep struct {
+	Request RequestID `cbor:"1,keyasint"`
+	Key     string    `cbor:"2,keyasint"`
+	Label   string    `cbor:"3,keyasint,omitempty"`
+	ID      []byte    `cbor:"4,keyasint,omitempty"`
+}
+
+// Store adds a certificate or a public key. The node sets Ref.
+type Store struct {
+	Request RequestID `cbor:"1,keyasint"`
+	Object  Object    `cbor:"2,keyasint"`
+}
+
+// Rename sets the label and the ID of an object.
+type Rename struct {
+	Request RequestID `cbor:"1,keyasint"`
+	Class   Class     `cbor:"2,keyasint"`
+	Ref     string    `cbor:"3,keyasint"`
+	Label   string    `cbor:"4,keyasint,omitempty"`
+	ID      []byte    `cbor:"5,keyasint,omitempty"`
+}
+
+// Destroy removes an object from all nodes.
+type Destroy struct {
+	Request RequestID `cbor:"1,keyasint"`
+	Class   Class     `cbor:"2,keyasint"`
+	Ref     string    `cbor:"3,keyasint"`
+
+	// Temporary means the session object. A key that was kept has the same Ref, and stays.
+	Temporary bool `cbor:"4,keyasint,omitempty"`
+}
+
+// Changed is the result of a change.
+type Changed struct {
+	Objects []Object `cbor:"1,keyasint,omitempty"` // that were created or renamed; a private key comes before its public key
+	Index   uint64   `cbor:"2,keyasint"`           // a complete listing with this index or a later one has the change
+}

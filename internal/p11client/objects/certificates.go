@@ -1,0 +1,231 @@
+package objects
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+func (o *Objects) store(ctx context.Context, caller p11client.Caller, r p11client.Store) (p11client.Changed, error) {
+	client, err := o.around.Clients.Admit(caller, p11client.RightCertificates)
+	n := names{r.Object.Label, r.Object.ID}
+	if err = cmp.Or(err, n.check()); err != nil {
+		return p11client.Changed{}, err
+	}
+	value := bytes.Clone(r.Object.Value)
+	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
+		switch r.Object.Class {
+		case p11client.Certificate:
+			return c.planStoreCertificate(value, n)
+		case p11client.PublicKey:
+			return c.planStorePublic(value, n)
+		}
+		return plan{}, p11client.Errorf(p11client.Invalid, "only certificates and public keys can be stored: import a private key in the console")
+	})
+}
+
+// planStorePublic sets the label of a public key, which is part of its private key.
+func (c *change) planStorePublic(der []byte, n names) (plan, error) {
+	public, err := pubkey.OfInfo(der)
+	if err != nil {
+		return plan{}, p11client.Errorf(p11client.Invalid, "the public key cannot be read: %v", err)
+	}
+	fingerprint := keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
+	if _, known := c.reported(fingerprint); !known {
+		return plan{}, p11client.Errorf(p11client.Invalid, "slot %q keeps a public key only with its private key: store a certificate, or use a session object", c.client.Slot)
+	}
+	k, err := c.key(fingerprint)
+	if err != nil {
+		return plan{}, err
+	}
+	if len(n.id) > 0 && !bytes.Equal(n.id, k.ID) {
+		return plan{}, p11client.Errorf(p11client.Invalid, "a public key has the ID of its private key, which is %x", k.ID)
+	}
+	to := k.names()
+	to.public = cmp.Or(n.label, to.public)
+	p, err := c.planNames(k, to, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("the public key of %s is stored as %q", k, hsm.Shown(to.public))})
+	run := p.run
+	p.run = func(ctx context.Context, act string) ([]p11client.Object, error) {
+		objects, err := run(ctx, act)
+		return slices.DeleteFunc(objects, func(o p11client.Object) bool { return o.Class != p11client.PublicKey }), err
+	}
+	return p, err
+}
+
+func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
+	if len(der) > cluster.MaxOrdered {
+		return plan{}, p11client.Errorf(p11client.Invalid, "the certificate has %d bytes; at most %d are allowed", len(der), cluster.MaxOrdered)
+	}
+	if _, err := pubkey.CertificateNames(der); err != nil {
+		return plan{}, p11client.Errorf(p11client.Invalid, "this is not an X.509 certificate in DER")
+	}
+	to := &certificate{Certificate: hsm.Certificate{ID: n.id, Label: n.label, DER: der}, ref: keyforms.Digest(der)}
+	to.certifies = keyforms.Certified(to.Certificate)
+	if have := c.certs[to.ref]; have != nil {
+		_, pending := c.inventories()[c.node].Orders[to.ref]
+		switch same := have.Label == n.label && bytes.Equal(have.ID, n.id); {
+		case !c.seesCertificate(have):
+			return plan{}, p11client.Errorf(p11client.KeyDenied, "the certificate belongs to a key that the client %s may not use", c.client.Name)
+		case same && !pending:
+			return unchanged(have.object()), nil
+		case !same && (c.owner(to) == nil || c.owner(have) != nil):
+			return plan{}, p11client.Errorf(p11client.Conflict, "the slot has this certificate already, as %s, and keeps each one once: rename or remove it", names{have.Label, have.ID})
+		}
+	}
+	return c.planCertificate(to, true, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("%s is stored as %s", to, n)})
+}
+
+func (c *change) planRenameCertificate(ref string, n names) (plan, error) {
+	have := c.certs[ref]
+	switch {
+	case have == nil || !c.seesCertificate(have):
+		return plan{}, c.noCertificate(ref)
+	case have.Label == n.label && bytes.Equal(have.ID, n.id):
+		return unchanged(have.object()), nil
+	case len(have.DER) > cluster.MaxOrdered:
+		return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be renamed", cluster.MaxOrdered)
+	}
+	to := *have
+	to.Label, to.ID = n.label, n.id
+	return c.planCertificate(&to, true, acts.Act{Name: "key.rename", Detail: fmt.Sprintf("%s becomes %s", have, n)})
+}
+
+func (c *change) noCertificate(ref string) error {
+	return p11client.Errorf(p11client.NoKey, "%s does not have the certificate %q in slot %q", c.node, acts.Short(ref), c.client.Slot)
+}
+
+func (c *certificate) String() string {
+	return fmt.Sprintf("the certificate with SHA-256 %s (%s)", c.ref, keyforms.HeldCertificate(c.Certificate).Subject)
+}
+
+// neededElsewhere reports whether another node has a certificate for a key that the client may not use, and this node does not. The
+// order would reach that node, but is judged only by this node's token.
+func (v *view) neededElsewhere(ref string) bool {
+	for _, inv := range v.inventories() {
+		for fingerprint, h := range inv.Keys {
+			if !strings.Contains(string(h.Certs), ref[:cluster.CertDigest]) || v.destroyed(fingerprint) || v.allows(h) {
+				continue
+			}
+			if k := v.keys[fingerprint]; k == nil || !slices.ContainsFunc(k.certs, func(c *certificate) bool { return c.ref == ref }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// planCertificate has a certificate stored under its names, or removed, on all nodes.
+func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (plan, error) {
+	if c.actual.Unkept.Certificates {
+		return plan{}, p11client.Errorf(p11client.Unsupported, "the device of slot %q on %s stores no certificates for programs: import them in the console", c.client.Slot, c.node)
+	}
+	if c.neededElsewhere(cert.ref) {
+		return plan{}, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", c.client.Name)
+	}
+	var order cluster.CertificateOrder
+	var own *key // that it certifies or, by its ID, belongs to
+	if _, known := c.reported(cert.certifies); known && !c.destroyed(cert.certifies) {
+		var err error
+		if own, err = c.key(cert.certifies); err != nil {
+			return plan{}, err
+		}
+	}
+	n := names{cert.Label, cert.ID}
+	if store {
+		order = cluster.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label)}
+	}
+	after := newStock(ordered(c.objects, map[string]cluster.CertificateOrder{cert.ref: order}))
+	effects, err := c.judge(after)
+	if err != nil {
+		return plan{}, err
+	}
+	for _, e := range effects {
+		if own == nil && len(cert.ID) > 0 && bytes.Equal(e.key.ID, cert.ID) {
+			if own, err = c.key(e.key.fingerprint); err != nil {
+				return plan{}, err
+			}
+		}
+	}
+	was := cluster.Held{}
+	if own != nil {
+		order.Key, was = own.fingerprint, own.held()
+	}
+	if err := c.free(n, was); store && err != nil { // programs would take it for that of another key
+		return plan{}, err
+	}
+	list := actList{act}
+	if own != nil && store {
+		if list, err = c.certified(after.keys[own.fingerprint], cert, act); err != nil {
+			return plan{}, err
+		}
+	} else if i := slices.IndexFunc(effects, func(e effect) bool { return e.purpose != e.was }); i >= 0 {
+		list = append(list, certifying(effects[i].key, effects[i].purpose, act.Detail))
+	}
+	return plan{list, n.claims(cert.ref, order.Key), func(ctx context.Context, act string) ([]p11client.Object, error) {
+		if err := c.order(ctx, act, cert.ref, order); err != nil || !store {
+			return nil, err
+		}
+		return []p11client.Object{cert.object()}, nil
+	}}, nil
+}
+
+// certified returns the acts that store a certificate for a key. Java stores it under the key's next ID, so one with another ID
+// is judged as if the key had it.
+func (c *change) certified(k *key, cert *certificate, act acts.Act) (actList, error) {
+	e := effect{key: k, was: c.state.KeyKind(c.client.Slot, k.fingerprint)}
+	if !bytes.Equal(cert.ID, k.ID) {
+		with := *k
+		with.beside = append(slices.Clip(k.beside), hsm.Certificate{ID: k.ID, DER: cert.DER})
+		e.key = &with
+	}
+	e.purpose = purposeOf(e.key, e.was)
+	imports := certifying(k, e.purpose, fmt.Sprintf("%s, for %s", act.Detail, k))
+	switch {
+	case act.Name == "certificate.change":
+		return actList{imports}, c.judgePurpose(e)
+	case e.purpose != e.was:
+		return actList{act, imports}, c.judgePurpose(e)
+	}
+	return actList{act}, nil
+}
+
+// order has the nodes carry out an order. It is in the replicated state, so nothing is lost if some of them can do that only later.
+func (c *change) order(ctx context.Context, act, ref string, order cluster.CertificateOrder) error {
+	nodes := c.participants(func(node string) bool { return c.follows(node, c.node) })
+	index, err := c.o.h.Cluster.Apply(ctx, &cluster.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order}, c.o.h.Self())
+	if err != nil {
+		return unordered(err)
+	}
+	counts := func(v *view, node string) bool {
+		return slices.Contains(nodes, node) && (order.Key == "" || v.holds(node, order.Key))
+	}
+	need := min(c.wanted(), c.tokens(c.participants(func(node string) bool { return counts(c.view, node) && c.absent(node) == "" })))
+	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *view, node string) bool {
+		return counts(v, node) && v.inventories()[node].Orders[ref].Index != index
+	})
+	if !ok {
+		late := last.participants(func(node string) bool { return last.inventories()[node].Orders[ref].Index == index })
+		return fmt.Errorf("the change of the certificate is recorded, but was not carried out on %s within %s: see the audit log. It is tried again automatically", coverage.ListOf(late), c.o.CopyLimit)
+	}
+	return nil
+}
+
+// unordered marks the error of a command as a refusal, unless the command may have been applied.
+func unordered(err error) error {
+	if errors.Is(err, cluster.Uncertain) || errors.Is(err, cluster.Behind) {
+		return err
+	}
+	return acts.Refusing(err)
+}

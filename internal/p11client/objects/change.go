@@ -1,0 +1,182 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+const (
+	majorityLimit = time.Second     // for the leader's answer before a change
+	claimLimit    = 2 * time.Second // for another act on the same key or name
+	busyFor       = 50 * time.Millisecond
+)
+
+// A change is a client's request on a node that has caught up and listed its token.
+type change struct {
+	*view
+	o      *Objects
+	token  *hsm.Token
+	actual hsm.Objects // unlike the view, without the orders that the node has yet to carry out
+}
+
+type actList []acts.Act
+
+// A plan is a change that has passed the guards.
+type plan struct {
+	acts   actList // run needs all of them; none if there is nothing to record
+	claims []string
+	// run gets the ID of the last act. Its errors mean that something may have changed, unless they are refusals.
+	run func(ctx context.Context, act string) ([]p11client.Object, error)
+}
+
+// unchanged is the plan for what is as the client wants it.
+func unchanged(objects ...p11client.Object) plan {
+	return plan{run: func(context.Context, string) ([]p11client.Object, error) { return objects, nil }}
+}
+
+// change plans a change, records it, and runs it. It goes on when the client is gone.
+func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p11client.RequestID, planner func(*change) (plan, error)) (p11client.Changed, error) {
+	return o.requests.once(client.Name, id, func() (p11client.Changed, error) {
+		if !o.catchUp(ctx, majorityLimit) {
+			return p11client.Changed{}, p11client.Errorf(p11client.Unavailable, "nothing was changed, because %s is not in contact with a majority of the nodes", o.h.Name())
+		}
+		c, err := o.begin(ctx, client)
+		if err != nil {
+			return p11client.Changed{}, untouched(err)
+		}
+		p, err := planner(c)
+		if err != nil {
+			return p11client.Changed{}, untouched(err)
+		}
+		acts.AwaitState(ctx, o.h.Cluster, claimLimit, func(s *cluster.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
+		var objects []p11client.Object
+		ran := false
+		err = o.record(ctx, client, p.acts, p.claims, func(act string) error {
+			now, err := p, error(nil)
+			if len(p.claims) > 0 { // only now can no other node change what the guards have seen
+				now, err = c.confirm(ctx, p, act, planner)
+			}
+			if err != nil {
+				return acts.Refusing(err)
+			}
+			ran = true
+			objects, err = now.run(ctx, act)
+			return err
+		})
+		switch {
+		case err == nil:
+			return p11client.Changed{Objects: objects, Index: o.h.State().Index}, nil
+		case !ran || acts.IsRefusal(err):
+			return p11client.Changed{}, untouched(err)
+		}
+		return p11client.Changed{}, p11client.Errorf(p11client.Incomplete, "%s", err)
+	})
+}
+
+// confirm plans a change again within its act, unless all that the guards have seen is still the same.
+func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*change) (plan, error)) (plan, error) {
+	if _, known := c.o.h.State().Acts[act]; !known {
+		return p, busy("%s is behind the other nodes", c.node)
+	}
+	next, err := c.o.begin(ctx, c.client)
+	if err != nil || next.stock == c.stock && c.valid(next.state, next.client) && shared(next.state.SigningClients, c.state.SigningClients) {
+		return p, err
+	}
+	now, err := planner(next)
+	if err == nil && !reflect.DeepEqual(now.acts, p.acts) {
+		err = busy("the object has changed in the meantime")
+	}
+	return now, err
+}
+
+// record runs f within some acts of a client. The last one has the claims.
+func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list actList, claims []string, f func(act string) error) error {
+	if len(list) == 0 {
+		return f("")
+	}
+	act := list[0]
+	act.Permission, act.Object = cluster.MayManageKeys, "slot/"+client.Slot
+	begin := act.Begin("")
+	if len(list) > 1 {
+		return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return o.record(ctx, client, list[1:], claims, f) })
+	}
+	begin.Claims = cluster.ListOf(claims...)
+	return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return f(begin.ID) })
+}
+
+// begin lists the token, whose references are stale after a restart of its module.
+func (o *Objects) begin(ctx context.Context, client cluster.SigningClient) (*change, error) {
+	state := o.h.State()
+	token, last, err := o.open(client.Slot)
+	if err != nil {
+		return nil, err
+	}
+	if !state.Slots[client.Slot].Takes(o.h.Name()) {
+		return nil, p11client.Errorf(p11client.Unavailable, "%s does not participate in slot %q, so it changes nothing there", o.h.Name(), client.Slot)
+	}
+	objects, err := token.Objects(ctx, last.objects.Generation, false)
+	if err != nil {
+		return nil, err
+	}
+	index := last.stock
+	if objects.Unchanged {
+		objects = last.objects
+	} else {
+		objects = keyforms.WithKept(objects, state, client.Slot)
+		index = func() *stock { return newStock(objects) }
+	}
+	if orders := state.Keys[client.Slot][o.h.Name()].Orders; len(orders) > 0 {
+		index = func() *stock { return newStock(ordered(objects, orders)) }
+	}
+	return &change{o.view(state, latest(state, client), index()), o, token, objects}, nil
+}
+
+// key returns a key that the client may change here.
+func (c *change) key(fingerprint string) (*key, error) {
+	h, known := c.reported(fingerprint)
+	k := c.keys[fingerprint]
+	switch {
+	case known && !c.destroyed(fingerprint) && !c.allows(h):
+		return nil, p11client.Errorf(p11client.KeyDenied, "the client %s may not use the key %s", c.client.Name, acts.Short(fingerprint))
+	case k == nil || !c.sees(k):
+		return nil, p11client.Errorf(p11client.NoKey, "%s does not have the key %q in slot %q", c.node, acts.Short(fingerprint), c.client.Slot)
+	case c.slot.Sync.ByItself() && !c.current(c.node, fingerprint):
+		return nil, busy("%s does not have the current names and certificates of the key %s yet", c.node, k.Name())
+	}
+	return k, nil
+}
+
+// report tells the cluster what is on the token, and returns the view after that.
+func (c *change) report(ctx context.Context) (*view, error) {
+	if err := c.o.around.Keys.Look(ctx, c.client.Slot); err != nil {
+		return nil, err
+	}
+	return c.after()
+}
+
+// after returns the current view.
+func (c *change) after() (*view, error) {
+	state := c.o.h.State()
+	_, token, err := c.o.open(c.client.Slot)
+	if err != nil {
+		return nil, errors.New(err.Error()) // without its code, which would mean that nothing has changed
+	}
+	return c.o.view(state, c.client, token.stock()), nil
+}
+
+// beforeWrite marks the errors of a token that has certainly not written as refusals.
+func beforeWrite(err error) error {
+	if slices.Contains([]hsm.Code{hsm.BadInput, hsm.Stale, hsm.NoKey, hsm.NotLoggedIn, hsm.InDoubt, hsm.Unsupported}, hsm.CodeOf(err)) {
+		return acts.Refusing(err)
+	}
+	return err
+}

@@ -1,0 +1,158 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+)
+
+// copyLimit allows for one package that fails and is sent again.
+const copyLimit = 15 * time.Second
+
+// wanted returns on how many tokens a change must be.
+func (v *view) wanted() int {
+	if ready := v.slot.Sync.Ready; ready > 0 {
+		return min(ready, v.tokens(coverage.TakesPart(v.slot)))
+	}
+	return 2
+}
+
+// tokens counts nodes that share a token once.
+func (v *view) tokens(nodes []string) int { return coverage.SameTokens(v.slot).Count(nodes) }
+
+// participants returns the participating nodes for which f is true.
+func (v *view) participants(f func(node string) bool) []string {
+	return slices.DeleteFunc(coverage.TakesPart(v.slot), func(node string) bool { return !f(node) })
+}
+
+// holds reports whether a node has reported a key.
+func (v *view) holds(node, fingerprint string) bool {
+	_, has := v.inventories()[node].Keys[fingerprint]
+	return has
+}
+
+// absent says why a node can change nothing now; it is empty if it can.
+func (c *change) absent(node string) string {
+	switch {
+	case node == c.node:
+	case !c.o.around.Answers(node):
+		return node + " is offline"
+	case c.slot.Seats[node].State != cluster.Active:
+		return "the slot is closed on " + node
+	}
+	return ""
+}
+
+// copiesOfNew returns on how many tokens a new key must be, or refuses to create it. It asks the synchronization what it would do
+// with such a key.
+func (c *change) copiesOfNew(key cluster.Held) (int, error) {
+	key.Fingerprint = "new"
+	trial, held := *c.state, map[string]cluster.Inventory{}
+	for node, inv := range c.inventories() {
+		held[node] = cluster.Inventory{Reported: inv.Reported}
+	}
+	held[c.node] = cluster.Inventory{Reported: held[c.node].Reported, Keys: map[string]cluster.Held{key.Fingerprint: key}}
+	trial.Keys = map[string]map[string]cluster.Inventory{c.client.Slot: held}
+	now, ever := []string{c.node}, []string{c.node}
+	var waits, lasting []string
+	for _, w := range coverage.Ways(&trial, c.client.Slot, c.slot.Sync, c.o.h.Now()) {
+		automatic := c.slot.Sync.Mode == cluster.Automatic && c.slot.Sync.Moves(key) && c.slot.Seats[w.Node].Receiver != ""
+		switch why := cmp.Or(c.absent(w.Node), w.Reason); {
+		case w.State == coverage.WayDue && why == "":
+			now, ever = append(now, w.Node), append(ever, w.Node)
+		case w.State == coverage.WayDue || w.State == coverage.WayWaits && automatic:
+			ever, waits = append(ever, w.Node), append(waits, why)
+		default:
+			lasting = append(lasting, w.Reason)
+		}
+	}
+	need := c.wanted()
+	if c.tokens(ever) < max(need, 2) {
+		if err := c.maySingle(key, lasting); err != nil {
+			return 0, err
+		}
+		need = min(need, c.tokens(ever))
+	}
+	if c.tokens(now) < need {
+		return 0, p11client.Errorf(p11client.Unavailable, "no key was created, because it must be on %d HSMs: %s", need, strings.Join(waits, "; "))
+	}
+	return need, nil
+}
+
+// maySingle refuses a change that stays on fewer tokens than the slot wants, unless the client has the right to that.
+func (c *change) maySingle(key cluster.Held, reasons []string) error {
+	code, why := p11client.Unsupported, strings.Join(slices.Compact(reasons), "; ") // another node may be able to send it
+	switch sync := c.slot.Sync; {
+	case c.client.May(cluster.RightSingleCopies):
+		return nil
+	case c.tokens(coverage.TakesPart(c.slot)) < 2:
+		code, why = p11client.RightDenied, "the slot has only one HSM"
+	case sync.Mode != cluster.Automatic || !sync.Moves(key):
+		code, why = p11client.RightDenied, "the policy of the slot does not copy such keys automatically"
+	}
+	return p11client.Errorf(code, "nothing was done, because it would not reach %d HSMs of slot %q: %s. A crypto officer can change that, or give the client %s the right %q",
+		max(c.wanted(), 2), c.client.Slot, why, c.client.Name, p11client.RightSingleCopies)
+}
+
+// copiesOfNames returns on how many tokens the new names of a key must be, or refuses to rename it.
+func (c *change) copiesOfNames(k *key) (int, error) {
+	h, _ := c.reported(k.fingerprint)
+	holders := c.participants(func(node string) bool { return c.holds(node, k.fingerprint) })
+	following := c.participants(func(node string) bool {
+		return node == c.node || c.holds(node, k.fingerprint) && c.follows(node, c.node) && c.slot.Sync.ByItself() && c.slot.Sync.Moves(h)
+	})
+	need := min(c.wanted(), c.tokens(holders))
+	if c.tokens(following) < max(need, min(2, c.tokens(holders))) {
+		if err := c.maySingle(h, []string{"the other nodes with the key take no changes from " + c.node}); err != nil {
+			return 0, err
+		}
+		need = min(need, c.tokens(following))
+	}
+	var waits []string
+	following = slices.DeleteFunc(following, func(node string) bool {
+		why := c.absent(node)
+		if why != "" {
+			waits = append(waits, why)
+		}
+		return why != ""
+	})
+	if c.tokens(following) < need {
+		return 0, p11client.Errorf(p11client.Unavailable, "the key was not renamed, because the change must be on %d HSMs: %s", need, strings.Join(waits, "; "))
+	}
+	return need, nil
+}
+
+// await waits until done is true for this node and for so many tokens in all, and returns the last view of the state.
+func (c *change) await(ctx context.Context, need int, limit time.Duration, done func(v *view, node string) bool) (last *view, ok bool) {
+	acts.AwaitState(ctx, c.o.h.Cluster, limit, func(s *cluster.State) bool {
+		last = c.o.view(s, c.client, c.stock)
+		nodes := last.participants(func(node string) bool { return done(last, node) })
+		ok = slices.Contains(nodes, c.node) && last.tokens(nodes) >= need
+		return ok
+	})
+	return last, ok
+}
+
+// awaitKey waits until so many tokens have a key with its current names.
+func (c *change) awaitKey(ctx context.Context, fingerprint string, need int) error {
+	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *view, node string) bool { return v.current(node, fingerprint) })
+	if ok {
+		return nil
+	}
+	causes, now := map[string]string{}, c.o.h.Now()
+	for _, w := range coverage.Ways(last.state, c.client.Slot, last.slot.Sync, now) {
+		if w.Key == fingerprint {
+			causes[w.Node] = cmp.Or(c.absent(w.Node), w.Words(now))
+		}
+	}
+	return fmt.Errorf("it did not reach %d HSMs within %s (%s)", need, c.o.CopyLimit, cmp.Or(strings.Join(slices.Sorted(maps.Values(causes)), "; "), "the cluster does not list it"))
+}

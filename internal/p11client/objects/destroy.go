@@ -1,0 +1,103 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// restLimit is how long a destruction that is done on enough nodes waits for the others that answer.
+const restLimit = time.Second
+
+func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11client.Destroy) (p11client.Changed, error) {
+	if err := checkClass(r.Class); err != nil {
+		return p11client.Changed{}, err
+	}
+	if r.Temporary {
+		client, err := o.around.Clients.Admit(caller, p11client.RightCreate)
+		if err == nil && r.Class == p11client.PrivateKey {
+			o.destroyTemporary(client, r.Ref)
+		}
+		return p11client.Changed{}, err
+	}
+	client, err := o.around.Clients.Identify(caller)
+	if err != nil {
+		return p11client.Changed{}, err
+	}
+	right := p11client.RightCertificates
+	if r.Class == p11client.PrivateKey || client.May(cluster.RightDelete) { // what it destroys after the key must not fail
+		right = p11client.RightDelete
+	}
+	if client, err = o.around.Clients.Admit(caller, right); err != nil {
+		return p11client.Changed{}, err
+	}
+	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
+		switch {
+		case r.Class == p11client.Certificate:
+			return c.planRemoveCertificate(r.Ref)
+		case c.destroyed(r.Ref):
+			return unchanged(), nil
+		}
+		k, err := c.key(r.Ref)
+		if err != nil || r.Class == p11client.PublicKey { // it goes with its private key
+			return unchanged(), err
+		}
+		return plan{run: func(ctx context.Context, _ string) ([]p11client.Object, error) { return nil, c.destroyKey(ctx, k) }}, nil
+	})
+}
+
+// planRemoveCertificate succeeds for one that has gone with its key, because programs destroy that first.
+func (c *change) planRemoveCertificate(ref string) (plan, error) {
+	cert := c.certs[ref]
+	switch {
+	case cert == nil && !c.complete() && !c.wentWithKey(ref):
+		return plan{}, c.noCertificate(ref)
+	case cert == nil || !c.seesCertificate(cert):
+		return unchanged(), nil
+	case !c.client.May(cluster.RightCertificates):
+		return plan{}, p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: destroy the private key, which takes its certificates with it", c.client.Name, p11client.RightCertificates)
+	}
+	return c.planCertificate(cert, false, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("%s is removed", cert)})
+}
+
+func (v *view) wentWithKey(ref string) bool {
+	for _, d := range v.state.Destroyed {
+		if d.Slot == v.client.Slot && len(ref) >= cluster.CertDigest && strings.Contains(string(d.Key.Certs), ref[:cluster.CertDigest]) {
+			return true
+		}
+	}
+	return false
+}
+
+// destroyKey gives the same order as a person does. A node that is offline carries it out when it is back.
+func (c *change) destroyKey(ctx context.Context, k *key) error {
+	h, _ := c.reported(k.fingerprint)
+	if err := c.o.around.Keys.Destroy(ctx, c.client.Actor(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
+		return unordered(err)
+	}
+	holders := c.tokens(c.participants(func(node string) bool { return c.holds(node, k.fingerprint) && c.absent(node) == "" }))
+	gone := func(v *view, node string) bool { return v.gone(node, k.fingerprint) }
+	last, ok := c.await(ctx, min(c.wanted(), holders), c.o.CopyLimit, gone)
+	if ok {
+		c.await(ctx, holders, restLimit, gone)
+		return nil
+	}
+	var causes []string
+	d, _ := last.state.Destruction(c.client.Slot, k.fingerprint)
+	for _, node := range last.participants(func(node string) bool { return c.holds(node, k.fingerprint) && !gone(last, node) }) {
+		causes = append(causes, node+": "+cmp.Or(d.Nodes[node].Problem, "no answer"))
+	}
+	return fmt.Errorf("the key %s can no longer be used, but its destruction is not confirmed (%s). It is tried again automatically", k.Name(), strings.Join(causes, "; "))
+}
+
+// gone reports whether a node has proved that it has destroyed a key.
+func (v *view) gone(node, fingerprint string) bool {
+	d, _ := v.state.Destruction(v.client.Slot, fingerprint)
+	return !d.Nodes[node].Time.IsZero()
+}

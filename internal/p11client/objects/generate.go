@@ -1,0 +1,186 @@
+package objects
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/pubkey"
+)
+
+// abandonLimit is how long a node tries to order that a key is destroyed again.
+const abandonLimit = 10 * time.Second
+
+func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11client.Generate) (p11client.Changed, error) {
+	client, err := o.around.Clients.Admit(caller, p11client.RightCreate)
+	if err != nil {
+		return p11client.Changed{}, err
+	}
+	n := pairNames{names{r.Label, r.ID}, r.PublicLabel}
+	if err := (names{r.PublicLabel, r.PublicID}).check(); err != nil {
+		return p11client.Changed{}, err
+	}
+	if len(n.id) == 0 {
+		n.id = r.PublicID
+	}
+	if n.public == "" {
+		n.public = n.label
+	}
+	if err := n.check(); err != nil {
+		return p11client.Changed{}, err
+	}
+	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
+		spec, err := c.template(ctx, r)
+		if err != nil {
+			return plan{}, err
+		}
+		if r.Temporary {
+			return c.planTemporary(spec, n)
+		}
+		return c.planKey(spec, n, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
+			spec.Label, spec.ID = n.label, n.id
+			k, err := c.token.Generate(ctx, spec)
+			if err != nil {
+				return k, notCreated(err)
+			}
+			o.around.Keys.Intend(keyforms.Fingerprint(k), purpose)
+			if n.public != n.label {
+				err = c.setNames(ctx, k, n)
+			}
+			return k, err
+		})
+	})
+}
+
+// notCreated is for a key that the HSM has refused or failed to create.
+func notCreated(err error) error {
+	if err = fmt.Errorf("the HSM did not create the key: %w", err); hsm.CodeOf(err) == hsm.Device {
+		return acts.Refusing(err)
+	}
+	return beforeWrite(err)
+}
+
+// template takes only the type and two usages from a request. The key is sensitive and private like all that the node creates, and
+// extractable wherever the device allows that: the slot's policy seals it once it is copied.
+func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
+	if c.token.Profile().Creation != hsm.ByTemplate {
+		return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported, "the device of slot %q on %s chooses the names of its keys: create them in the console", c.client.Slot, c.node)
+	}
+	offered, err := c.token.Creates(ctx)
+	if err != nil {
+		return hsm.KeySpec{}, err
+	}
+	var kinds []string
+	for _, spec := range offered {
+		if kinds = append(kinds, spec.Kind()); spec.Type != r.Type || spec.Type == pubkey.RSA && spec.Bits != r.Bits || spec.Type == pubkey.EC && spec.Curve != r.Curve {
+			continue
+		}
+		if r.Usage&p11client.UseDecrypt != 0 && spec.Type == pubkey.RSA {
+			spec.Usage = hsm.UseDecrypt
+		}
+		if r.Usage&p11client.UseSign != 0 || spec.Usage == 0 {
+			spec.Usage |= hsm.UseSign
+		}
+		return spec, nil
+	}
+	asked := hsm.KeySpec{Type: r.Type, Bits: r.Bits, Curve: r.Curve}
+	return asked, p11client.Errorf(p11client.Unsupported, "%s creates no %q keys in slot %q, only %s", c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
+}
+
+// purposeOfNew returns the least strict purpose that client and slot allow. A certificate can make it stricter, never less so.
+func (v *view) purposeOfNew() (string, error) {
+	for _, kind := range slices.Backward(cluster.KeyKinds()) {
+		if slices.Contains(v.client.Uses, kind) && v.slot.Partition.Allows(cluster.NewKeyUse(kind)) {
+			return kind, nil
+		}
+	}
+	return "", p11client.Errorf(p11client.UseDenied, "slot %q is not for new keys with a purpose of the client %s (%s)", v.client.Slot, v.client.Name, strings.Join(v.client.Uses, ", "))
+}
+
+// mayName refuses the names of a new key.
+func (v *view) mayName(n names) error {
+	if !lists(v.client, n.held("")) {
+		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, so it could not use a key %s: create it with a label or ID from that list", v.client.Name, n)
+	}
+	if err := v.free(n, cluster.Held{}); err != nil {
+		return err
+	}
+	for _, other := range v.state.SigningClients { // instances that list the same name may create its key
+		if len(v.client.Keys) == 0 && other.Slot == v.client.Slot && len(other.Keys) > 0 && lists(other, n.held("")) {
+			return errGivesKey
+		}
+	}
+	for _, c := range v.certs {
+		if len(n.id) > 0 && string(c.ID) == string(n.id) {
+			return p11client.Errorf(p11client.Conflict, "a certificate of another key has the ID %x: remove it, or choose another ID", n.id)
+		}
+	}
+	return nil
+}
+
+// planKey plans a permanent key, which put brings onto the token. If put fails, it returns the key if there is one.
+func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context, pairNames, string) (hsm.Key, error)) (plan, error) {
+	purpose, err := c.purposeOfNew()
+	if err != nil {
+		return plan{}, err
+	}
+	if err := c.mayName(n.names); err != nil {
+		return plan{}, err
+	}
+	like := cluster.Held{Class: cluster.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
+	if !spec.Extractable {
+		like.Obstacle = coverage.ObstacleExtractable
+	}
+	need, err := c.copiesOfNew(like)
+	if err != nil {
+		return plan{}, err
+	}
+	act := acts.Act{Name: "key.create", Kinds: []string{purpose}, Detail: fmt.Sprintf("%s key %s, on node/%s", spec.Kind(), n.names, c.node)}
+	return plan{actList{act}, n.claims(), func(ctx context.Context, act string) ([]p11client.Object, error) {
+		if len(n.id) == 0 { // programs find the public key and the certificates by it
+			n.id = make([]byte, 8)
+			rand.Read(n.id)
+		}
+		k, err := put(ctx, n, purpose)
+		if k.Class == "" {
+			return nil, err
+		}
+		fingerprint := keyforms.Fingerprint(k)
+		after, unreported := c.report(ctx)
+		switch {
+		case err != nil:
+		case unreported != nil:
+			err = fmt.Errorf("the cluster was not told of it: %w", unreported)
+		case after.keys[fingerprint] == nil:
+			err = fmt.Errorf("the token of %s does not list it", c.node)
+		default:
+			err = c.awaitKey(ctx, fingerprint, need)
+		}
+		if err != nil {
+			return nil, c.abandon(ctx, act, fingerprint, n.names, err)
+		}
+		c.o.around.Changed(c.client.Slot, "a key was created")
+		return pair(after.keys[fingerprint].Key, fingerprint), nil
+	}}, nil
+}
+
+// abandon has a new key destroyed, because its program will believe that there is none. To remove it only here would leave the
+// copies that are on their way. The error is never a refusal.
+func (c *change) abandon(ctx context.Context, act, fingerprint string, n names, why error) error {
+	ctx, cancel := context.WithTimeout(ctx, abandonLimit)
+	defer cancel()
+	if _, err := c.o.h.Cluster.Apply(ctx, &cluster.AbandonKey{Act: act, Slot: c.client.Slot, Key: fingerprint}, c.o.h.Self()); err != nil {
+		return fmt.Errorf("the key %s is on %s, but %v. It could not be destroyed again (%v), so it stays and is copied as soon as possible: use it then, or delete it", n, c.node, why, err)
+	}
+	c.await(ctx, 1, abandonLimit, func(v *view, node string) bool { return v.gone(node, fingerprint) })
+	return fmt.Errorf("the key %s was created, but %v. It is therefore destroyed on all nodes", n, why)
+}

@@ -1,0 +1,196 @@
+package objects
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+	"github.com/keyferry/keyferry/node/signing"
+)
+
+// Clients are limited to keys by name and by purpose, and certificates decide both. So every change is tried on a copy of the
+// listing, and judged by what it does to each key.
+
+// names are the label and the ID of an object.
+type names struct {
+	label string
+	id    []byte
+}
+
+func (n names) String() string {
+	if len(n.id) == 0 {
+		return fmt.Sprintf("%q", hsm.Shown(n.label))
+	}
+	return fmt.Sprintf("%q, ID %x", hsm.Shown(n.label), n.id)
+}
+
+func (n names) check() error {
+	switch {
+	case max(len(n.label), len(n.id), len(hsm.Shown(n.label))) > hsm.MaxLabel:
+		return p11client.Errorf(p11client.Invalid, "a label or ID has at most %d bytes", hsm.MaxLabel)
+	case identity.IsOwn(n.id) || identity.IsOwn([]byte(n.label)):
+		return p11client.Errorf(p11client.Invalid, "labels and IDs that begin with %q are reserved for Keyferry's own keys", "keyferry:")
+	}
+	return nil
+}
+
+// held returns the names as the cluster would list them.
+func (n names) held(fingerprint string) cluster.Held {
+	return cluster.Held{Fingerprint: fingerprint, Class: cluster.PrivateKey, Label: hsm.Shown(n.label), ID: hex.EncodeToString(n.id)}
+}
+
+// claims returns what an act claims in order to use the names, and to change some keys or certificates.
+func (n names) claims(refs ...string) (claims []string) {
+	for _, name := range append(refs, n.held("").Label, n.held("").ID) {
+		if name != "" {
+			claims = append(claims, keyforms.Digest([]byte(name))[:32])
+		}
+	}
+	return claims
+}
+
+// called reports whether a name is the label, ID or fingerprint of a key. Lists of keys do not tell these apart.
+func called(h cluster.Held, name string) bool {
+	return name != "" && (name == h.Label || name == h.ID || name == h.Fingerprint)
+}
+
+// lists reports whether a client's list of keys has a key.
+func lists(c cluster.SigningClient, h cluster.Held) bool {
+	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
+}
+
+// free refuses names that another key has on any node, because such a conflict would keep keys from being copied. The names that
+// the key in was has already are not checked.
+func (v *view) free(to names, was cluster.Held) error {
+	want := to.held("")
+	taken := func(other cluster.Held) string {
+		for _, name := range []string{want.Label, want.ID} {
+			if other.Fingerprint != was.Fingerprint && called(other, name) && !called(was, name) && !v.destroyed(other.Fingerprint) {
+				return name
+			}
+		}
+		return ""
+	}
+	conflict := func(name string) error {
+		return p11client.Errorf(p11client.Conflict, "another key of slot %q has the label or ID %q: choose another one", v.client.Slot, name)
+	}
+	for _, k := range v.keys {
+		if name := taken(k.held()); name != "" {
+			return conflict(name)
+		}
+	}
+	var later error
+	for node, inv := range v.inventories() {
+		for fp, other := range inv.Keys {
+			switch name := taken(other); {
+			case name == "":
+			case !v.renamedElsewhere(node, fp):
+				return conflict(name)
+			case was.Fingerprint != "": // two keys that have swapped names would wait for each other there; a new key only waits
+				later = p11client.Errorf(p11client.Unavailable, "the name %q is free once %s has followed the renaming of another key", name, node)
+			}
+		}
+	}
+	return later
+}
+
+func (v *view) renamedElsewhere(node, fingerprint string) bool {
+	return slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows) && v.slot.Sync.ByItself() && v.current(v.node, fingerprint)
+}
+
+// An effect is what a change does to one key.
+type effect struct {
+	key            *key // after the change
+	was, purpose   string
+	before, called cluster.Held
+}
+
+// judge returns the keys whose names or certificates differ after a change, unless the client may not do that to one of them.
+func (v *view) judge(after *stock) (effects []effect, err error) {
+	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
+		old, now := v.keys[fp], after.keys[fp]
+		if old.held() == now.held() && sameCertificates(old, now) || v.destroyed(fp) {
+			continue
+		}
+		if !v.sees(old) {
+			return nil, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", v.client.Name)
+		}
+		e := effect{key: now, was: v.state.KeyKind(v.client.Slot, fp), before: old.held(), called: now.held()}
+		e.purpose = purposeOf(now, e.was)
+		if err := cmp.Or(v.judgeNames(e), v.judgePurpose(e)); err != nil {
+			return nil, err
+		}
+		effects = append(effects, e)
+	}
+	return effects, nil
+}
+
+// sameCertificates also compares which of them have the ID of the key, since only those decide its purpose.
+func sameCertificates(a, b *key) bool {
+	return len(a.beside) == len(b.beside) && !slices.ContainsFunc(a.beside, func(c hsm.Certificate) bool {
+		return !slices.ContainsFunc(b.beside, func(d hsm.Certificate) bool {
+			return bytes.Equal(c.DER, d.DER) && bytes.Equal(c.ID, a.ID) == bytes.Equal(d.ID, b.ID)
+		})
+	})
+}
+
+// purposeOf returns what the inventory will report of a key that had some purpose.
+func purposeOf(k *key, was string) string {
+	kind := keyforms.KindOf(k.Key, k.beside)
+	if len(k.beside) == 0 || kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.beside})[k.fingerprint] {
+		return was
+	}
+	return cmp.Or(kind, cluster.UseOther)
+}
+
+var errGivesKey = p11client.Errorf(p11client.KeyDenied, "this name would give the key to another client, which is for a crypto officer to decide: choose another name")
+
+func (v *view) judgeNames(e effect) error {
+	if e.before == e.called {
+		return nil
+	}
+	if !lists(v.client, e.called) {
+		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, and would lose the key %q with this change: a crypto officer can list the key by its fingerprint", v.client.Name, e.before.Label)
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.state.SigningClients)) {
+		if other := v.state.SigningClients[name]; other.Slot == v.client.Slot && lists(other, e.called) && !lists(other, e.before) {
+			return errGivesKey
+		}
+	}
+	return v.free(names{e.called.Label, e.key.ID}, e.before)
+}
+
+func (v *view) judgePurpose(e effect) error {
+	switch {
+	case e.purpose == e.was:
+		return nil
+	case keyforms.Stricter(e.purpose, e.was) == e.was && e.was != cluster.UseOther:
+		return p11client.Errorf(p11client.UseDenied, "the purpose of the key %s would change from %q to %q: only a crypto officer can do that, by importing a certificate", e.key.Name(), e.was, e.purpose)
+	case !slices.Contains(v.client.Uses, e.purpose):
+		return p11client.Errorf(p11client.UseDenied, "the purpose of the key %s would become %q, and the client %s may not use such keys", e.key.Name(), e.purpose, v.client.Name)
+	}
+	return nil
+}
+
+// certifying is the act that gives a key a certificate. The slot's uses and the policies on purposes apply to it.
+func certifying(k *key, purpose, detail string) acts.Act {
+	return acts.Act{Name: "certificate.import", Kinds: []string{purpose}, Key: k.named(), Detail: detail}
+}
+
+func (k *key) named() cluster.ActKey {
+	return cluster.ActKey{Fingerprint: k.fingerprint, Label: k.held().Label}
+}
+
+func (k *key) String() string {
+	return fmt.Sprintf("key %s (fingerprint %s)", names{k.held().Label, k.ID}, acts.Short(k.fingerprint))
+}

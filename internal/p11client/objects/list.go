@@ -1,0 +1,82 @@
+package objects
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/p11client"
+)
+
+// barrierLimit is how long a listing waits for the leader. After that it is not complete, and the agent asks more nodes.
+const barrierLimit = 250 * time.Millisecond
+
+// list asks no HSM. A change is answered only once the state shows it, so a node that has caught up with the leader can tell from
+// the state whether its token has the change.
+func (o *Objects) list(ctx context.Context, c p11client.Caller, r p11client.List) (p11client.Listing, error) {
+	client, err := o.around.Clients.Identify(c)
+	if err != nil {
+		return p11client.Listing{}, err
+	}
+	caughtUp := o.catchUp(ctx, barrierLimit)
+	state := o.h.State() // before the token's listing, which is then at least as new as this node's report in it
+	_, token, err := o.open(client.Slot)
+	if err != nil {
+		return p11client.Listing{}, err
+	}
+	l := o.listing(state, latest(state, client), token)
+	l.Complete = l.Complete && caughtUp
+	if l.Version == r.Known {
+		l.Objects = nil
+	}
+	return l, nil
+}
+
+func (o *Objects) catchUp(ctx context.Context, limit time.Duration) bool {
+	if !o.h.Cluster.Status().Quorum {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return o.around.CatchUp(ctx)
+}
+
+// latest returns a client as a later state has it. One that was revoked meanwhile may use no key.
+func latest(s *cluster.State, client cluster.SigningClient) cluster.SigningClient {
+	if now, found := s.SigningClients[client.Name]; found && now.Created.Equal(client.Created) && now.Slot == client.Slot {
+		return now
+	}
+	client.Uses = nil
+	return client
+}
+
+func (o *Objects) listing(s *cluster.State, client cluster.SigningClient, token *listed) p11client.Listing {
+	token.mu.Lock()
+	defer token.mu.Unlock()
+	l, known := token.shown[client.Name]
+	if !known || !l.from.valid(s, client) {
+		v := o.view(s, client, token.stock())
+		l = shown{p11client.Listing{Objects: v.list(), Complete: v.complete()}, v}
+		l.Version = version(l.Objects)
+		token.shown[client.Name] = l
+	}
+	l.Index = s.Index
+	return l.Listing
+}
+
+// version depends only on the objects, so it stays the same when the agent asks another node. Ref stands for the value.
+func version(list []p11client.Object) string {
+	h := sha256.New()
+	var b []byte
+	for _, o := range list {
+		b = append(b[:0], byte(o.Class), byte(o.Usage))
+		for _, field := range []string{o.Ref, o.Label, string(o.ID), string(o.Subject)} {
+			b = append(binary.AppendUvarint(b, uint64(len(field))), field...)
+		}
+		h.Write(b)
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}

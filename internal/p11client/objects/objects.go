@@ -1,0 +1,134 @@
+// Package objects is a node's side of what PKCS#11 clients see and change in their slot. It trusts nothing that a client sends.
+package objects
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/inventory"
+	"github.com/keyferry/keyferry/node/signing"
+)
+
+// Around is what this package needs of the rest of the node.
+type Around struct {
+	Slots   Slots
+	Keys    *inventory.Keys
+	Clients *signing.Signing
+
+	Answers func(node string) bool
+	CatchUp func(context.Context) bool // waits until this node knows all that the leader has committed
+	Changed func(slot, what string)    // is told when applications on this node would find something else
+}
+
+// Slots are the slots of this node.
+type Slots interface {
+	Token(slot string) (*hsm.Token, error) // refused where the slot is not open
+}
+
+// Objects answers the clients of one node.
+type Objects struct {
+	CopyLimit time.Duration // how long a change waits for other nodes
+
+	h      *acts.Host
+	around Around
+
+	requests    requests
+	temporaries temporaries
+
+	mu     sync.Mutex
+	tokens map[string]*listed // by slot
+}
+
+// New returns the part. Its owner passes listings to Saw, and runs Follow and Sweep.
+func New(h *acts.Host, around Around) *Objects {
+	return &Objects{CopyLimit: copyLimit, h: h, around: around, temporaries: newTemporaries(h.Name()), tokens: map[string]*listed{}}
+}
+
+// Handle adds the operations on objects.
+func (o *Objects) Handle(m *p11client.Mux) {
+	p11client.OpList.Handle(m, o.list)
+	p11client.OpGenerate.Handle(m, o.generate)
+	p11client.OpKeep.Handle(m, o.keep)
+	p11client.OpStore.Handle(m, o.store)
+	p11client.OpRename.Handle(m, o.rename)
+	p11client.OpDestroy.Handle(m, o.destroy)
+}
+
+// listed is the last listing of a token.
+type listed struct {
+	serial  string
+	objects hsm.Objects
+	stock   func() *stock // indexes it at the first call
+
+	mu    sync.Mutex
+	shown map[string]shown // by client
+}
+
+// shown is a listing with what it was computed from.
+type shown struct {
+	p11client.Listing
+	from *view
+}
+
+// Saw gets what is on a token whenever that has changed, before the cluster is told.
+func (o *Objects) Saw(slot string, objects hsm.Objects) {
+	token, err := o.around.Slots.Token(slot)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	l := &listed{objects: objects, stock: sync.OnceValue(func() *stock { return newStock(objects) }), shown: map[string]shown{}}
+	if err == nil {
+		l.serial = token.Serial
+	} else if before := o.tokens[slot]; before != nil { // closed a moment ago
+		l.serial = before.serial
+	}
+	o.tokens[slot] = l
+	o.temporaries.saw(slot, objects)
+}
+
+// open returns the token of a slot with its last listing.
+func (o *Objects) open(slot string) (*hsm.Token, *listed, error) {
+	token, err := o.around.Slots.Token(slot)
+	if err != nil {
+		return nil, nil, p11client.Errorf(p11client.SlotClosed, "%s", err)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	l := o.tokens[slot]
+	if l == nil || l.serial != token.Serial {
+		return nil, nil, busy("%s has not listed the keys of slot %q yet", o.h.Name(), slot)
+	}
+	return token, l, nil
+}
+
+// untouched converts the error of a step that has changed nothing.
+func untouched(err error) *p11client.Error {
+	if e, ok := errors.AsType[*p11client.Error](err); ok {
+		return e
+	}
+	code := p11client.Unavailable
+	switch {
+	case errors.Is(err, cluster.NeedsApproval), errors.Is(err, cluster.Denied), errors.Is(err, cluster.Conflict):
+		code = p11client.UseDenied
+	case errors.Is(err, cluster.Invalid), errors.Is(err, hsm.BadInput):
+		code = p11client.Invalid
+	case errors.Is(err, cluster.Upgrade), errors.Is(err, hsm.Unsupported):
+		code = p11client.Unsupported
+	case errors.Is(err, cluster.Changed), errors.Is(err, hsm.Stale), errors.Is(err, hsm.NoKey):
+		return busy("%s", err)
+	case errors.Is(err, hsm.NotLoggedIn):
+		code = p11client.SlotClosed
+	}
+	return p11client.Errorf(code, "%s", err)
+}
+
+func busy(format string, args ...any) *p11client.Error {
+	e := p11client.Errorf(p11client.Busy, format, args...)
+	e.Retry = busyFor
+	return e
+}

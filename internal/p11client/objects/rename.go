@@ -1,0 +1,135 @@
+package objects
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+)
+
+// pairNames are the names of a private key, and the label of its public key. Both have one ID: with two, programs and other nodes
+// would no longer see a pair.
+type pairNames struct {
+	names
+	public string
+}
+
+// with returns the names after one half of the pair was renamed.
+func (n pairNames) with(class p11client.Class, to names) pairNames {
+	if n.id = to.id; class == p11client.PublicKey {
+		n.public = to.label
+	} else {
+		n.label = to.label
+	}
+	return n
+}
+
+func (k *key) names() pairNames {
+	return pairNames{names{k.Label, k.ID}, pair(k.Key, k.fingerprint)[1].Label}
+}
+
+func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11client.Rename) (p11client.Changed, error) {
+	to := names{r.Label, r.ID}
+	client, err := o.around.Clients.Admit(caller, p11client.RightRename)
+	if err = cmp.Or(err, checkClass(r.Class), to.check()); err != nil {
+		return p11client.Changed{}, err
+	}
+	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
+		if r.Class == p11client.Certificate {
+			return c.planRenameCertificate(r.Ref, to)
+		}
+		k, err := c.key(r.Ref)
+		if err != nil {
+			return plan{}, err
+		}
+		n := k.names().with(r.Class, to)
+		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.named(), Renamed: cluster.KeyNames{Label: n.held("").Label, ID: n.held("").ID},
+			Detail: fmt.Sprintf("%s becomes %s, with the public key %q", k, n.names, hsm.Shown(n.public))})
+	})
+}
+
+func checkClass(c p11client.Class) error {
+	if c < p11client.PrivateKey || c > p11client.Certificate {
+		return p11client.Errorf(p11client.Invalid, "there are no objects of class %d", c)
+	}
+	return nil
+}
+
+// planNames gives a pair other names on this node. The other nodes follow as they do when a local program renames it.
+func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
+	if was := k.names(); was.label == n.label && was.public == n.public && bytes.Equal(was.id, n.id) {
+		return unchanged(pair(k.Key, k.fingerprint)...), nil
+	}
+	if len(n.id) == 0 && len(k.ID) > 0 {
+		return plan{}, p11client.Errorf(p11client.Invalid, "the key %s needs an ID: its public key and its certificates are found by it", k.Name())
+	}
+	if k.Rules&hsm.NotModifiable != 0 {
+		return plan{}, p11client.Errorf(p11client.KeyUnusable, "the key %s cannot be renamed, because CKA_MODIFIABLE is false", k.Name())
+	}
+	effects, err := c.judge(newStock(renamed(c.objects, k.Key, n.names)))
+	if err != nil {
+		return plan{}, err
+	}
+	need, err := c.copiesOfNames(k)
+	if err != nil {
+		return plan{}, err
+	}
+	list := actList{act}
+	for _, e := range effects {
+		if e.key.fingerprint == k.fingerprint && e.called.Label != e.before.Label {
+			list[0].Renamed.Label = e.called.Label
+		}
+		if e.purpose != e.was { // a certificate was waiting under the new ID
+			list = append(list, certifying(e.key, e.purpose, fmt.Sprintf("%s gets the certificates with its new ID, and the purpose %q", e.key, e.purpose)))
+		}
+	}
+	return plan{list, n.claims(k.fingerprint), func(ctx context.Context, _ string) ([]p11client.Object, error) {
+		if err := c.setNames(ctx, k.Key, n); err != nil {
+			return nil, err
+		}
+		c.o.around.Changed(c.client.Slot, "a key was renamed")
+		after, err := c.report(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("the key was renamed on %s, but the cluster was not told yet: %v", c.node, err)
+		}
+		now := after.keys[k.fingerprint]
+		if now == nil || now.Label != n.label || !bytes.Equal(now.ID, n.id) {
+			return nil, fmt.Errorf("the HSM of %s accepted the new names, but does not show them", c.node)
+		}
+		if err := c.awaitKey(ctx, k.fingerprint, need); err != nil {
+			return nil, fmt.Errorf("the key was renamed on %s, but %v. The other nodes follow as soon as possible", c.node, err)
+		}
+		objects := pair(now.Key, k.fingerprint)
+		for _, cert := range now.certs {
+			if bytes.Equal(cert.ID, now.ID) {
+				objects = append(objects, cert.object())
+			}
+		}
+		return objects, nil
+	}}, nil
+}
+
+// setNames renames a pair on the token. Its certificates get the ID, and keep their labels.
+func (c *change) setNames(ctx context.Context, k hsm.Key, n pairNames) error {
+	a := hsm.Adaptation{Key: k, Like: hsm.Incoming{Key: k}}
+	a.Like.ID, a.Like.Label, a.Like.PublicStored.ID, a.Like.PublicStored.Label = n.id, n.label, n.id, n.public
+	if !k.PublicObject && n.public != n.label { // the label needs an object
+		a.Like.PublicObject, a.Like.PublicUsage = true, hsm.UseVerify
+	}
+	for _, cert := range c.actual.Certificates {
+		if bytes.Equal(cert.ID, k.ID) {
+			a.Beside = append(a.Beside, cert.DER)
+		}
+	}
+	defer c.o.around.Keys.Pause(c.client.Slot)()
+	changed, err := c.token.Adapt(ctx, []hsm.Adaptation{a})
+	if err == nil && changed[0].Err != nil {
+		err = changed[0].Err
+	}
+	return beforeWrite(err)
+}

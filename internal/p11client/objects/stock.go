@@ -1,0 +1,152 @@
+package objects
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// A stock is the private keys and certificates of a token, without Keyferry's own. It never changes.
+type stock struct {
+	objects hsm.Objects
+	keys    map[string]*key         // by fingerprint
+	certs   map[string]*certificate // by SHA-256
+}
+
+type key struct {
+	hsm.Key
+	fingerprint string
+	certs       []*certificate    // its own and its issuers
+	beside      []hsm.Certificate // the same, as the token has them
+}
+
+// A certificate stands for all objects with its value. Nodes store an issuer once, whatever it is called, so only the value is the
+// same on all of them.
+type certificate struct {
+	hsm.Certificate // the object that has the ID of the certified key, or else the first by name
+	ref             string
+	certifies       string // fingerprint
+	keys            []*key // that have it as their own or as an issuer
+}
+
+func newStock(o hsm.Objects) *stock {
+	s := &stock{objects: o, keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
+	for _, k := range o.Keys {
+		if k.Class != hsm.PrivateKey || identity.IsOwn(k.ID) {
+			continue
+		}
+		if fp := keyforms.Fingerprint(k); s.keys[fp] == nil || keyforms.Obstacle(s.keys[fp].Key) != "" { // as the inventory chooses
+			s.keys[fp] = &key{Key: k, fingerprint: fp}
+		}
+	}
+	for _, c := range o.Certificates {
+		if identity.IsOwn(c.ID) {
+			continue
+		}
+		ref := keyforms.Digest(c.DER)
+		switch have := s.certs[ref]; {
+		case have == nil:
+			s.certs[ref] = &certificate{Certificate: c, ref: ref, certifies: keyforms.Certified(c)}
+		case s.owner(have) != nil && !bytes.Equal(c.ID, have.ID):
+		case s.owner(&certificate{Certificate: c, certifies: have.certifies}) != nil && s.owner(have) == nil,
+			cmp.Or(bytes.Compare(c.ID, have.ID), cmp.Compare(c.Label, have.Label)) < 0:
+			have.Certificate = c
+		}
+	}
+	shelf := keyforms.NewShelf(o, reconcile.Protocol)
+	for _, k := range s.keys {
+		k.beside = shelf.Of(k.Key)
+		for _, stored := range k.beside {
+			if c := s.certs[keyforms.Digest(stored.DER)]; c != nil && !slices.Contains(k.certs, c) {
+				k.certs, c.keys = append(k.certs, c), append(c.keys, k)
+			}
+		}
+	}
+	return s
+}
+
+// owner returns the key that a certificate is for, if both have the same ID.
+func (s *stock) owner(c *certificate) *key {
+	if k := s.keys[c.certifies]; k != nil && bytes.Equal(k.ID, c.ID) {
+		return k
+	}
+	return nil
+}
+
+// held returns the names of a key as the cluster lists them. A key without a label has that of its certificate.
+func (k *key) held() cluster.Held {
+	label := k.Label
+	for _, c := range k.certs {
+		if k.Label == "" && c.certifies == k.fingerprint && bytes.Equal(c.ID, k.ID) && c.Label != "" && (label == "" || c.Label < label) {
+			label = c.Label
+		}
+	}
+	return cluster.Held{Fingerprint: k.fingerprint, Class: cluster.PrivateKey, ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
+}
+
+// pair returns what a client learns of a key. It has a public key even if the token has no such object, because ssh-agent and
+// crypto11 find a key by that.
+func pair(k hsm.Key, fingerprint string) []p11client.Object {
+	private := p11client.Object{Class: p11client.PrivateKey, Ref: fingerprint, Label: k.Label, ID: k.ID, Subject: k.Subject, Value: k.Public}
+	if k.Usage&hsm.UseSign != 0 {
+		private.Usage |= p11client.UseSign
+	}
+	if k.Usage&hsm.UseDecrypt != 0 {
+		private.Usage |= p11client.UseDecrypt
+	}
+	public := private
+	public.Class = p11client.PublicKey
+	if k.PublicObject {
+		public.Label, public.Subject = k.PublicStored.Label, k.PublicStored.Subject
+	}
+	return []p11client.Object{private, public}
+}
+
+func (c *certificate) object() p11client.Object {
+	return p11client.Object{Class: p11client.Certificate, Ref: c.ref, Label: c.Label, ID: c.ID, Value: c.DER}
+}
+
+// ordered returns a listing as it is once some orders are carried out.
+func ordered(o hsm.Objects, orders map[string]cluster.CertificateOrder) hsm.Objects {
+	o.Certificates = slices.DeleteFunc(slices.Clone(o.Certificates), func(c hsm.Certificate) bool {
+		_, changes := orders[keyforms.Digest(c.DER)]
+		return changes
+	})
+	for _, order := range orders {
+		if len(order.DER) > 0 {
+			o.Certificates = append(o.Certificates, stored(order))
+		}
+	}
+	return o
+}
+
+func stored(o cluster.CertificateOrder) hsm.Certificate {
+	return hsm.Certificate{ID: o.ID, Label: string(o.Label), DER: o.DER}
+}
+
+// renamed returns a listing as it is once a key has other names. The certificates with its ID move with it.
+func renamed(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
+	o.Keys, o.Certificates = slices.Clone(o.Keys), slices.Clone(o.Certificates)
+	shared := false
+	for i, other := range o.Keys {
+		if other.Ref == k.Ref {
+			o.Keys[i].Label, o.Keys[i].ID = to.label, to.id
+		} else if bytes.Equal(other.ID, k.ID) {
+			shared = true
+		}
+	}
+	for i, c := range o.Certificates {
+		if bytes.Equal(c.ID, k.ID) && (len(k.ID) > 0 && !shared || keyforms.Certified(c) == keyforms.Fingerprint(k)) {
+			o.Certificates[i].ID = to.id
+		}
+	}
+	return o
+}

@@ -1,0 +1,287 @@
+package objects
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+// A temporary key is a token object with one of Keyferry's own IDs, so nothing lists, copies or backs it up. Unlike a session object,
+// it survives a restart of the module, and needs no C_CopyObject to be kept. Only this process knows whose it is: what it does not
+// know, it destroys.
+
+const (
+	temporaryLife = time.Hour // after its last use
+	mostOfClient  = 32
+	mostOfNode    = 256
+	sweepPause    = time.Minute
+)
+
+type temporary struct {
+	client cluster.SigningClient
+	names  pairNames // that the client sees
+	key    hsm.Key   // zero while it is being created
+	ref    string
+	used   time.Time
+	kept   bool // it is being made permanent
+}
+
+func (t temporary) of(c cluster.SigningClient) bool {
+	return t.client.Name == c.Name && t.client.Slot == c.Slot && t.client.Created.Equal(c.Created)
+}
+
+func (t temporary) objects() []p11client.Object {
+	k := t.key
+	k.Label, k.ID, k.PublicStored.Label = t.names.label, t.names.id, t.names.public
+	list := pair(k, t.ref)
+	list[0].Temporary, list[1].Temporary = true, true
+	return list
+}
+
+type temporaries struct {
+	prefix string // of the IDs; it names the node, because nodes can share a token
+	wake   chan struct{}
+
+	mu    sync.Mutex
+	byID  map[string]*temporary
+	slots map[string]bool // whose tokens have keys with the prefix
+}
+
+func newTemporaries(node string) temporaries {
+	return temporaries{prefix: "keyferry:session/" + node + "/", wake: make(chan struct{}, 1), byID: map[string]*temporary{}, slots: map[string]bool{}}
+}
+
+// reserve returns the ID for another key.
+func (ts *temporaries) reserve(c cluster.SigningClient, n pairNames) (string, error) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	own := 0
+	for _, t := range ts.byID {
+		if t.of(c) {
+			own++
+		}
+	}
+	if own >= mostOfClient || len(ts.byID) >= mostOfNode {
+		return "", p11client.Errorf(p11client.Unavailable, "this node has %d session keys, %d of them of the client %s, and takes no more: destroy some first", len(ts.byID), own, c.Name)
+	}
+	id := ts.prefix + rand.Text()[:12]
+	ts.byID[id] = &temporary{client: c, names: n}
+	return id, nil
+}
+
+// created completes a reservation.
+func (ts *temporaries) created(k hsm.Key, now time.Time) temporary {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	t := ts.byID[string(k.ID)]
+	t.key, t.ref, t.used = k, keyforms.Fingerprint(k), now
+	ts.slots[t.client.Slot] = true
+	return *t
+}
+
+// use finds a key of a client, and passes it to change unless that is nil. It returns the key as it was.
+func (ts *temporaries) use(c cluster.SigningClient, fingerprint string, now time.Time, change func(*temporary)) (temporary, bool) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for _, t := range ts.byID {
+		if t.ref == fingerprint && t.ref != "" && t.of(c) && now.Sub(t.used) < temporaryLife {
+			was := *t
+			if t.used = now; change != nil {
+				change(t)
+			}
+			return was, true
+		}
+	}
+	return temporary{}, false
+}
+
+// forget leaves a key to the next sweep, if it still has that ID.
+func (ts *temporaries) forget(id string) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	delete(ts.byID, id)
+	ts.nudge()
+}
+
+func (ts *temporaries) nudge() {
+	select {
+	case ts.wake <- struct{}{}:
+	default:
+	}
+}
+
+// saw takes the references from a listing, and notices keys of an earlier process.
+func (ts *temporaries) saw(slot string, o hsm.Objects) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for _, k := range o.Keys {
+		if !bytes.HasPrefix(k.ID, []byte(ts.prefix)) {
+			continue
+		}
+		ts.slots[slot] = true
+		if t := ts.byID[string(k.ID)]; t == nil {
+			ts.nudge()
+		} else if bytes.Equal(t.key.Public, k.Public) {
+			t.key.Ref = k.Ref
+		}
+	}
+}
+
+// expire forgets the keys that are unused or whose client is gone, and returns the slots to sweep.
+func (ts *temporaries) expire(s *cluster.State, now time.Time) []string {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	maps.DeleteFunc(ts.byID, func(_ string, t *temporary) bool {
+		return t.ref != "" && !t.kept && (now.Sub(t.used) >= temporaryLife || !t.of(s.SigningClients[t.client.Name]))
+	})
+	return slices.Collect(maps.Keys(ts.slots))
+}
+
+// forgotten returns the keys of a listing that are to be destroyed.
+func (ts *temporaries) forgotten(slot string, o hsm.Objects) (list []hsm.Key) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for _, k := range o.Keys {
+		if bytes.HasPrefix(k.ID, []byte(ts.prefix)) && ts.byID[string(k.ID)] == nil {
+			list = append(list, k)
+		}
+	}
+	if len(list) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(ts.byID)), func(t *temporary) bool { return t.client.Slot == slot }) {
+		delete(ts.slots, slot)
+	}
+	return list
+}
+
+// Temporary returns a temporary key of a client, for signing and decryption.
+func (o *Objects) Temporary(c cluster.SigningClient, fingerprint string) (hsm.Key, bool) {
+	t, found := o.temporaries.use(c, fingerprint, o.h.Now(), nil)
+	return t.key, found
+}
+
+// Sweep destroys the temporary keys that have ended, until ctx ends.
+func (o *Objects) Sweep(ctx context.Context) {
+	for {
+		select {
+		case <-o.temporaries.wake:
+		case <-time.After(sweepPause):
+		case <-ctx.Done():
+			return
+		}
+		for _, slot := range o.temporaries.expire(o.h.State(), o.h.Now()) {
+			if err := o.sweep(ctx, slot); err != nil && !acts.IsRefusal(err) && ctx.Err() == nil {
+				o.h.Log.Warn("session keys of clients were not destroyed", "slot", slot, "error", err)
+			}
+		}
+	}
+}
+
+func (o *Objects) sweep(ctx context.Context, slot string) error {
+	token, err := o.around.Slots.Token(slot)
+	if err != nil {
+		return err
+	}
+	objects, err := token.Objects(ctx, 0, false)
+	if err != nil {
+		return err
+	}
+	// A key that was kept since the listing has another ID, and the token refuses to destroy it.
+	for batch := range slices.Chunk(o.temporaries.forgotten(slot, objects), hsm.MaxBatch) {
+		changed, failed := token.DestroyKeys(ctx, batch)
+		err = errors.Join(err, failed)
+		for _, c := range changed {
+			if c.Err != nil && c.Err.Code != hsm.NoKey {
+				err = errors.Join(err, c.Err)
+			}
+		}
+	}
+	return err
+}
+
+func (c *change) planTemporary(spec hsm.KeySpec, n pairNames) (plan, error) {
+	purpose, err := c.purposeOfNew()
+	if err != nil {
+		return plan{}, err
+	}
+	if why := c.token.Profile().NoDestroy; why != "" {
+		return plan{}, p11client.Errorf(p11client.Unsupported, "%s creates no session keys: %s", c.node, why)
+	}
+	act := acts.Act{Name: "key.create", Kinds: []string{purpose}, Detail: fmt.Sprintf("temporary %s key, on node/%s", spec.Kind(), c.node)}
+	return plan{acts: actList{act}, run: func(ctx context.Context, _ string) ([]p11client.Object, error) {
+		id, err := c.o.temporaries.reserve(c.client, n)
+		if err != nil {
+			return nil, acts.Refusing(err)
+		}
+		spec.ID, spec.Label = []byte(id), id
+		k, err := c.token.Generate(ctx, spec)
+		if err != nil || string(k.ID) != id {
+			c.o.temporaries.forget(id)
+			return nil, acts.Refusing(notCreated(cmp.Or(err, errors.New("it does not keep the ID")))) // the sweep removes what there may be
+		}
+		return c.o.temporaries.created(k, c.o.h.Now()).objects(), nil
+	}}, nil
+}
+
+func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client.Keep) (p11client.Changed, error) {
+	client, err := o.around.Clients.Admit(caller, p11client.RightCreate)
+	if err != nil {
+		return p11client.Changed{}, err
+	}
+	if err := (names{r.Label, r.ID}).check(); err != nil {
+		return p11client.Changed{}, err
+	}
+	missing := p11client.Errorf(p11client.NoKey, "%s has no session key %q of the client %s", o.h.Name(), acts.Short(r.Key), client.Name)
+	return o.change(ctx, client, r.Request, func(c *change) (plan, error) {
+		t, found := o.temporaries.use(client, r.Key, o.h.Now(), nil)
+		at := slices.IndexFunc(c.actual.Keys, func(k hsm.Key) bool { return bytes.Equal(k.ID, t.key.ID) })
+		if !found || at < 0 {
+			return plan{}, missing
+		}
+		k, n := c.actual.Keys[at], t.names
+		if r.Label != "" {
+			n.label, n.public = r.Label, r.Label
+		}
+		if len(r.ID) > 0 {
+			n.id = r.ID
+		}
+		spec := hsm.KeySpec{Type: k.Type, Bits: k.Bits, Curve: k.Curve, Extractable: k.Extractable && !k.NoWrap}
+		return c.planKey(spec, n, func(ctx context.Context, n pairNames, purpose string) (hsm.Key, error) {
+			if was, found := o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = true }); !found || was.kept {
+				return hsm.Key{}, acts.Refusing(missing)
+			}
+			o.around.Keys.Intend(r.Key, purpose)
+			err := c.setNames(ctx, k, n)
+			if acts.IsRefusal(err) {
+				o.temporaries.use(client, r.Key, o.h.Now(), func(t *temporary) { t.kept = false })
+				return hsm.Key{}, err
+			}
+			c.o.around.Keys.Look(ctx, client.Slot) // first, so that the client can sign all the time; planKey handles a failure
+			o.temporaries.forget(string(k.ID))
+			return k, err
+		})
+	})
+}
+
+// destroyTemporary needs no majority, and never touches a permanent key.
+func (o *Objects) destroyTemporary(client cluster.SigningClient, fingerprint string) {
+	t, found := o.temporaries.use(client, fingerprint, o.h.Now(), func(t *temporary) {
+		if !t.kept {
+			t.used = time.Time{}
+		}
+	})
+	if found && !t.kept {
+		o.temporaries.forget(string(t.key.ID))
+	}
+}

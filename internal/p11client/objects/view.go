@@ -1,0 +1,168 @@
+package objects
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/keys/entries"
+	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/signing"
+)
+
+// A view is one node's token as one client sees it, in one state of the cluster. It is not safe for concurrent use.
+type view struct {
+	*stock
+	node    string
+	client  cluster.SigningClient
+	state   *cluster.State
+	slot    cluster.Slot
+	reports *entries.Slot
+}
+
+func (o *Objects) view(s *cluster.State, client cluster.SigningClient, st *stock) *view {
+	slot := s.Slots[client.Slot]
+	return &view{st, o.h.Name(), client, s, slot, entries.In(s, slot, o.h.Now())}
+}
+
+// valid reports whether the view is the same in another state. States share the maps that did not change.
+func (v *view) valid(s *cluster.State, c cluster.SigningClient) bool {
+	was := v.state
+	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) &&
+		shared(s.Keys[c.Slot], was.Keys[c.Slot]) && shared(s.Slots, was.Slots) && shared(s.Trust, was.Trust) &&
+		shared(s.Destroyed, was.Destroyed) && shared(s.Escrow.Masters, was.Escrow.Masters)
+}
+
+func shared[V any](a, b map[string]V) bool {
+	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
+}
+
+// inventories are the reports of all nodes on the slot.
+func (v *view) inventories() map[string]cluster.Inventory { return v.state.Keys[v.client.Slot] }
+
+// reported returns a key as this node has reported it, or else as the first other node has.
+func (v *view) reported(fingerprint string) (h cluster.Held, found bool) {
+	if h, found = v.inventories()[v.node].Keys[fingerprint]; found {
+		return h, true
+	}
+	first := ""
+	for node, inv := range v.inventories() {
+		if theirs, has := inv.Keys[fingerprint]; has && (!found || node < first) {
+			h, found, first = theirs, true, node
+		}
+	}
+	return h, found
+}
+
+func (v *view) destroyed(fingerprint string) bool {
+	_, ordered := v.state.Destruction(v.client.Slot, fingerprint)
+	return ordered
+}
+
+// allows reports whether the client may use a key that a node has reported.
+func (v *view) allows(h cluster.Held) bool {
+	return !v.destroyed(h.Fingerprint) && signing.MayUse(v.state, v.client, h) == nil
+}
+
+// sees reports whether the client may use a key. One that is not reported yet has no known purpose, and stays hidden.
+func (v *view) sees(k *key) bool {
+	h, found := v.reported(k.fingerprint)
+	return found && len(k.Public) > 0 && v.allows(h)
+}
+
+// seesCertificate reports whether a certificate belongs to a key of the client, or to no key.
+func (v *view) seesCertificate(c *certificate) bool {
+	if len(c.keys) > 0 {
+		return slices.ContainsFunc(c.keys, v.sees)
+	}
+	if k := v.keys[c.certifies]; k != nil {
+		return v.sees(k)
+	}
+	h, found := v.reported(c.certifies)
+	return !found || v.allows(h)
+}
+
+// list returns the objects of the client, in an order that is the same on all nodes.
+func (v *view) list() (list []p11client.Object) {
+	for _, k := range v.keys {
+		if v.sees(k) {
+			list = append(list, pair(k.Key, k.fingerprint)...)
+		}
+	}
+	for _, c := range v.certs {
+		if v.seesCertificate(c) {
+			list = append(list, c.object())
+		}
+	}
+	slices.SortFunc(list, func(a, b p11client.Object) int {
+		return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.Ref, b.Ref))
+	})
+	return list
+}
+
+// current reports whether a node has a key with its latest names and certificates.
+func (v *view) current(node, fingerprint string) bool {
+	_, has := v.inventories()[node].Keys[fingerprint]
+	return has && !slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows)
+}
+
+// complete reports whether the token has all that the state shows of the client's objects on any participating node. Keys that are
+// to be destroyed need not be gone, because they are hidden.
+func (v *view) complete() bool {
+	mine := v.inventories()[v.node]
+	if !v.slot.Takes(v.node) || mine.Reported.IsZero() || len(mine.Orders) > 0 || v.objects.Unread > 0 {
+		return false
+	}
+	for _, k := range v.keys {
+		if len(k.Public) == 0 && (k.Doubt.Code == hsm.DoubtLater || k.Doubt.Code == hsm.DoubtFailed) { // it may be one of the client's
+			return false
+		}
+	}
+	for _, node := range coverage.TakesPart(v.slot) {
+		if !v.follows(v.node, node) || !v.hasKeysOf(node) || !v.hasCertificatesOf(node) {
+			return false
+		}
+	}
+	return true
+}
+
+// follows reports whether a node takes the changes that are made on another.
+func (v *view) follows(node, source string) bool {
+	return node == source || v.slot.Takes(node) && v.state.Trusts(node, source) && v.slot.Seats[node].Receiver != ""
+}
+
+func (v *view) hasKeysOf(node string) bool {
+	mine := v.inventories()[v.node].Keys
+	for fp, theirs := range v.inventories()[node].Keys {
+		h, has := mine[fp]
+		switch {
+		case has && v.keys[fp] != nil && h.Stored == theirs.Stored && h.Certs == theirs.Certs && h.Astray == theirs.Astray:
+		case !v.allows(theirs) && !(has && v.allows(h)):
+		case v.keys[fp] == nil || !v.current(v.node, fp):
+			return false
+		default:
+			for digest := range strings.FieldsSeq(string(theirs.Astray)) {
+				if !strings.Contains(string(h.Astray+h.Certs), digest) {
+					return false
+				}
+			}
+		}
+	}
+	return true
+}
+
+// hasCertificatesOf compares the certificates that belong to no key.
+func (v *view) hasCertificatesOf(node string) bool {
+	theirs := v.inventories()[node]
+	for digest, d := range theirs.Keyless.Held {
+		if _, changes := theirs.Orders[digest]; !changes && d.Obstacle == "" && v.certs[digest] == nil {
+			return false
+		}
+	}
+	return true
+}

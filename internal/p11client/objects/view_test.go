@@ -1,0 +1,166 @@
+package objects
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"maps"
+	"math/big"
+	"testing"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/keyforms"
+)
+
+var (
+	program = cluster.SigningClient{Name: "program", Slot: "s", Uses: cluster.KeyKinds()}
+	node1   = New(&acts.Host{Node: "node1", Now: time.Now}, Around{})
+)
+
+// token returns a listing of keys that each have a certificate.
+func token(t testing.TB, keys int) (o hsm.Objects) {
+	_, issuer, _ := ed25519.GenerateKey(nil)
+	for i := range keys {
+		public, name := make(ed25519.PublicKey, ed25519.PublicKeySize), fmt.Sprint("key-", i)
+		rand.Read(public)
+		spki, _ := x509.MarshalPKIXPublicKey(public)
+		der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}},
+			&x509.Certificate{Subject: pkix.Name{CommonName: "issuer"}}, public, issuer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Keys = append(o.Keys, hsm.Key{Ref: hsm.Ref{Handle: uint(i)}, Class: hsm.PrivateKey, Type: "Ed25519", ID: []byte(name), Label: name, Public: spki, Usage: hsm.UseSign, Extractable: true})
+		o.Certificates = append(o.Certificates, hsm.Certificate{ID: []byte(name), Label: name, DER: der})
+	}
+	return o
+}
+
+// agreed returns a state in which two nodes have reported the same listing.
+func agreed(o hsm.Objects) *cluster.State {
+	inv := cluster.Inventory{Keys: keyforms.Held(o, cluster.Protocol), Reported: time.Now()}
+	seat := cluster.Seat{State: cluster.Active, Receiver: "statement"}
+	return &cluster.State{
+		Nodes: map[string]cluster.Node{"node1": {}, "node2": {}},
+		Trust: map[string][]cluster.Edge{"node1": {{Node: "node2", Since: inv.Reported}}, "node2": {{Node: "node1", Since: inv.Reported}}},
+		Slots: map[string]cluster.Slot{"s": {Label: "s", Seats: map[string]cluster.Seat{"node1": seat, "node2": seat}}},
+		Keys:  map[string]map[string]cluster.Inventory{"s": {"node1": inv, "node2": inv}},
+	}
+}
+
+func TestComplete(t *testing.T) {
+	both := token(t, 2)
+	first, one := keyforms.Fingerprint(both.Keys[0]), hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
+	report := func(s *cluster.State, node string, change func(*cluster.Inventory)) {
+		inv := s.Keys["s"][node]
+		inv.Keys = maps.Clone(inv.Keys)
+		change(&inv)
+		s.Keys["s"][node] = inv
+	}
+	lacks := func(s *cluster.State, o *hsm.Objects) {
+		*o = one
+		report(s, "node1", func(inv *cluster.Inventory) { delete(inv.Keys, first) })
+	}
+	for name, c := range map[string]struct {
+		change func(*cluster.State, *hsm.Objects)
+		keys   []string
+		want   bool
+	}{
+		"the same on both":                {func(*cluster.State, *hsm.Objects) {}, nil, true},
+		"it lacks a key":                  {lacks, nil, false},
+		"it lacks a key of other clients": {lacks, []string{"key-1"}, true},
+		"its module hides a key":          {func(_ *cluster.State, o *hsm.Objects) { *o = one }, nil, false},
+		"its module cannot read objects":  {func(_ *cluster.State, o *hsm.Objects) { o.Unread = 1 }, nil, false},
+		"it does not trust the other":     {func(s *cluster.State, _ *hsm.Objects) { delete(s.Trust, "node1") }, nil, false},
+		"it has not reported": {func(s *cluster.State, _ *hsm.Objects) {
+			report(s, "node1", func(inv *cluster.Inventory) { inv.Reported = time.Time{} })
+		}, nil, false},
+		"it has an order": {func(s *cluster.State, _ *hsm.Objects) {
+			report(s, "node1", func(inv *cluster.Inventory) { inv.Orders = map[string]cluster.CertificateOrder{"a": {}} })
+		}, nil, false},
+		"it lacks a certificate": {func(s *cluster.State, o *hsm.Objects) {
+			o.Certificates = one.Certificates
+			report(s, "node1", func(inv *cluster.Inventory) { inv.Keys = keyforms.Held(*o, cluster.Protocol) })
+		}, nil, false},
+		"it lacks a certificate without a key": {func(s *cluster.State, _ *hsm.Objects) {
+			report(s, "node2", func(inv *cluster.Inventory) { inv.Keyless.Held = map[string]cluster.Datum{"a": {}} })
+		}, nil, false},
+	} {
+		s, o, client := agreed(both), both, program
+		c.change(s, &o)
+		client.Keys = c.keys
+		if got := node1.view(s, client, newStock(o)).complete(); got != c.want {
+			t.Errorf("%s: complete is %v", name, got)
+		}
+	}
+}
+
+func TestCertificateUnderSeveralIDs(t *testing.T) {
+	o := token(t, 1)
+	own := o.Certificates[0]
+	other := hsm.Certificate{ID: []byte("CN=first by name"), DER: own.DER}
+	for _, o.Certificates = range [][]hsm.Certificate{{own, other}, {other, own}} {
+		list := node1.view(agreed(o), program, newStock(o)).list()
+		if len(list) != 3 || list[1].Class != p11client.PublicKey || string(list[2].ID) != "key-0" {
+			t.Errorf("the list is %v", list)
+		}
+	}
+}
+
+func BenchmarkLargeSlot(b *testing.B) {
+	o := token(b, 5000)
+	s, st := agreed(o), newStock(o)
+	last := &listed{stock: func() *stock { return st }, shown: map[string]shown{}}
+	node1.listing(s, program, last)
+	b.Run("unchanged", func(b *testing.B) {
+		for b.Loop() {
+			node1.listing(s, program, last)
+		}
+	})
+	b.Run("another state", func(b *testing.B) {
+		for b.Loop() {
+			next := *s
+			next.Slots, s = maps.Clone(s.Slots), &next
+			node1.listing(s, program, last)
+		}
+	})
+	b.Run("guards", func(b *testing.B) {
+		for b.Loop() {
+			node1.view(s, program, st).judge(newStock(renamed(o, o.Keys[0], names{"new", []byte("new")})))
+		}
+	})
+}
+
+// An order reaches all nodes, so it must not concern a key that only another node has.
+func TestCertificateOfKeyElsewhere(t *testing.T) {
+	both := token(t, 2)
+	s, here := agreed(both), hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
+	s.Keys["s"]["node1"] = cluster.Inventory{Keys: keyforms.Held(here, cluster.Protocol)}
+	ref := cluster.CertificateHash(both.Certificates[0].DER)
+	limited := program
+	limited.Keys = []string{"key-1"}
+	if !node1.view(s, limited, newStock(here)).neededElsewhere(ref) {
+		t.Error("a client may change the certificate of a key that it may not use")
+	}
+	if node1.view(s, program, newStock(here)).neededElsewhere(ref) {
+		t.Error("a client may not change the certificate of its own key")
+	}
+}
+
+func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
+	o := token(t, 1)
+	s, listed := agreed(o), cluster.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
+	s.SigningClients = map[string]cluster.SigningClient{listed.Name: listed}
+	next := names{"next", []byte("id")}
+	if err := node1.view(s, program, newStock(o)).mayName(next); p11client.CodeOf(err) != p11client.KeyDenied {
+		t.Errorf("a client of all keys gets %v", err)
+	}
+	if err := node1.view(s, listed, newStock(o)).mayName(next); err != nil {
+		t.Errorf("the client with that name gets %v", err)
+	}
+}
