@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -64,7 +64,7 @@ func TestIdentityEnded(t *testing.T) {
 	}
 	b.node.Close()
 	left := open(t, b.node.cfg)
-	if note, err := membernote.Read(left.cfg.Dir); err != nil || note.Name != "" {
+	if note, err := memberfile.Read(left.cfg.Dir); err != nil || note.Name != "" {
 		t.Errorf("a node that has left is still bound to its name: %+v, %v", note, err)
 	}
 	b = joinAnew(t, a, left)

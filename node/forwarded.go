@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/forward"
+	"github.com/keyferry/keyferry/internal/peer/forward"
 )
 
 // ServeForwarded has the console answer people who are logged in on other nodes.

@@ -3,7 +3,7 @@ package node
 import (
 	"crypto/x509"
 
-	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -17,16 +17,16 @@ func checkName(s *store.Store, cfg Config) error {
 	if err != nil {
 		return nil
 	}
-	return membernote.CheckName(cfg.Dir, pic.Subject.CommonName, cfg.Name)
+	return memberfile.CheckName(cfg.Dir, pic.Subject.CommonName, cfg.Name)
 }
 
 // noteName records the node's name and addresses, which then no longer follow the host name. A node starts on a full disk, too.
 func (n *Node) noteName(rec identityRecord) {
-	note := membernote.Note{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL, Module: rec.Module, Token: rec.Serial}
+	note := memberfile.Note{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL, Module: rec.Module, Token: rec.Serial}
 	if m, err := n.module(rec.Module); err == nil {
 		note.Library = m.Path()
 	}
-	if err := membernote.Write(n.cfg.Dir, note); err != nil {
+	if err := memberfile.Write(n.cfg.Dir, note); err != nil {
 		n.log.Warn("the name and addresses of this node cannot be recorded in its data directory", "error", err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/forward"
+	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/escrow"

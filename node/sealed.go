@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/keyferry/keyferry/internal/sealednode"
+	"github.com/keyferry/keyferry/internal/peer/sealedprobe"
 	"github.com/keyferry/keyferry/node/store"
 )
 
@@ -18,7 +18,7 @@ func (n *Node) showSealed() {
 		return
 	}
 	n.entrance.sealed = ln
-	n.entrance.tasks.Go(func() { sealednode.Answer(ln, rec.Cluster) })
+	n.entrance.tasks.Go(func() { sealedprobe.Answer(ln, rec.Cluster) })
 }
 
 // endSealed frees the address at which a sealed node has answered. It can be repeated.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/authn"
-	"github.com/keyferry/keyferry/internal/forward"
 	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/labstack/echo/v4"

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/forward"
+	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/webconf/paths"

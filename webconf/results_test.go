@@ -1,7 +1,7 @@
 package webconf
 
 import (
-	"github.com/keyferry/keyferry/internal/forward"
+	"github.com/keyferry/keyferry/internal/peer/forward"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 

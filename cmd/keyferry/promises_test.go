@@ -60,8 +60,8 @@ var promises = map[string]string{
 	"take back what other nodes have signed in the audit trail":                                                          "node/audit/TestVerifyAuditMadeUpOwner node/audit/TestVerifyAuditForged node/audit/TestTrailCheck",
 	"have votes count once it is removed":                                                                                "cluster/TestVotesEndWithTheirNode",
 
-	"do more through another node than the account can there":                                       "webconf/TestPermissions webconf/TestOneLogin internal/forward/TestRefusedRequests internal/forward/TestReplay",
-	"have a page that another node shows for it run scripts of its choice, or send forms elsewhere": "internal/forward/TestConfine webconf/TestOneLogin",
+	"do more through another node than the account can there":                                       "webconf/TestPermissions webconf/TestOneLogin internal/peer/forward/TestRefusedRequests internal/peer/forward/TestReplay",
+	"have a page that another node shows for it run scripts of its choice, or send forms elsewhere": "internal/peer/forward/TestConfine webconf/TestOneLogin",
 
 	"have a useless escrow copy count, if another node has the master escrow key": "cluster/TestVerifiedCopies cluster/TestCopyNeedsItsAct node/TestUselessCopies",
 

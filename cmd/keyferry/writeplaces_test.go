@@ -180,7 +180,7 @@ var writing = map[string]string{
 	"node writeOwners":     "written again at each start, where it differs",
 	"node Certificate":     "before there is a cluster: another one is made",
 
-	"internal/membernote Write":           "written again at each start, where it differs",
+	"internal/peer/memberfile Write":      "written again at each start, where it differs",
 	"internal/daemon/configure writeFile": "keyferry configure: whole or not at all, and the command says so",
 	"internal/daemon/configure save":      "as above",
 	"internal/daemon/configure prepare":   "as above",

@@ -12,7 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 )
@@ -49,7 +49,7 @@ func (d *daemon) reload(ctx context.Context, actor cluster.Actor, r *node.Reload
 		return err
 	}
 	if _, err := d.node.Member(); !errors.Is(err, node.ErrNotMember) && file.DataDir == d.cfg.DataDir { // also a sealed member
-		if err := membernote.CheckName(file.DataDir, d.cfg.Name, file.Name); err != nil {
+		if err := memberfile.CheckName(file.DataDir, d.cfg.Name, file.Name); err != nil {
 			return err
 		}
 	}

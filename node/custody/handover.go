@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/once"
+	"github.com/keyferry/keyferry/internal/peer/replay"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -24,7 +24,7 @@ type handover struct {
 	Slot    string        `json:"slot,omitempty"` // of a code
 	Age     time.Duration `json:"age,omitempty"`  // of a code: how long ago it was entered; clocks may differ
 	Actor   cluster.Actor `json:"actor"`
-	once.Stamp
+	replay.Stamp
 	Sealed []byte `json:"sealed,omitempty"`
 }
 
@@ -33,7 +33,7 @@ const (
 	handShares = "shares"
 
 	// handoverLife is how long a handover is good: an activation ends within that or is given up.
-	handoverLife = once.Life
+	handoverLife = replay.Life
 	// maxHandover bounds one: shares of two splits for each of 1,000 slots.
 	maxHandover = 1 << 20
 )
@@ -63,7 +63,7 @@ func (t *handovers) seal(h handover, secret []byte) (handover, error) {
 	if h.Actor.Kind == cluster.ByConsole { // root of this node is not root of the other
 		h.Actor.Name = consoleOf(h.Actor.Name, t.h.Name())
 	}
-	h.Cluster, h.From, h.Stamp = t.h.State().Cluster.ID, t.h.Name(), once.NewStamp()
+	h.Cluster, h.From, h.Stamp = t.h.State().Cluster.ID, t.h.Name(), replay.NewStamp()
 	info, err := h.info()
 	if err != nil {
 		return h, err
@@ -85,7 +85,7 @@ type handovers struct {
 	peers     Peers
 	sealing   func() (hpke.PrivateKey, error)
 	sealingOf func(node string) (hpke.PublicKey, error)
-	seen      once.Seen
+	seen      replay.Seen
 }
 
 // read takes what another node hands over. from is who it is by its certificates.

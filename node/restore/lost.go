@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/sealednode"
+	"github.com/keyferry/keyferry/internal/peer/sealedprobe"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/people"
 )
@@ -43,7 +43,7 @@ func lives(ctx context.Context, s *cluster.State, here string) error {
 			continue // it is this machine's by now
 		}
 		asked.Go(func() {
-			if sealednode.At(asking, other.PeerAddress, s.Cluster.ID) {
+			if sealedprobe.At(asking, other.PeerAddress, s.Cluster.ID) {
 				found(&sealed, other)
 			}
 		})

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/peer/memberfile"
 )
 
 const (
@@ -113,7 +113,7 @@ func (c *File) fillDefaults(m machine) error {
 		return nil
 	}
 
-	was, err := membernote.Read(c.DataDir)
+	was, err := memberfile.Read(c.DataDir)
 	if err != nil {
 		return fmt.Errorf("name, peer.address or webconf.url is not set, and the node's own record of them cannot be read: %w. Set all three", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/peer/memberfile"
 )
 
 const onlyModule = "[[module]]\nname = \"hsm\"\npath = \"/usr/lib/hsm.so\"\n"
@@ -67,7 +67,7 @@ func TestDefaultsFromTheHostName(t *testing.T) {
 
 func TestMemberKeepsItsName(t *testing.T) {
 	dir := t.TempDir()
-	if err := membernote.Write(dir, membernote.Note{Name: "node1", PeerAddress: "node1.example:7443", WebURL: "https://pki.example"}); err != nil {
+	if err := memberfile.Write(dir, memberfile.Note{Name: "node1", PeerAddress: "node1.example:7443", WebURL: "https://pki.example"}); err != nil {
 		t.Fatal(err)
 	}
 	for _, hostname := range []string{"renamed.example", "node1.elsewhere.example", "localhost"} {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/systemd"
-	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/peer/memberfile"
 )
 
 // ErrNoneInstalled says that there is no module to choose.
@@ -45,7 +45,7 @@ type change struct {
 	path    string
 	used    bool // the node is or was a member, so its tokens have keys
 	first   bool // the file gets its first module
-	member  membernote.Note
+	member  memberfile.Note
 	softHSM *softHSM
 	notes   []string
 }
@@ -86,7 +86,7 @@ func (c *change) readMembership() error {
 	}
 	c.used = true
 	var err error
-	if c.member, err = membernote.Read(c.DataDir()); err != nil || c.member.Name != "" {
+	if c.member, err = memberfile.Read(c.DataDir()); err != nil || c.member.Name != "" {
 		return err
 	}
 	// Older versions wrote no note, and required the name in the file. A node that has left has no log.

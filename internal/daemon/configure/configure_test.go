@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/dev/testenv"
-	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/node/libraries"
 )
 
@@ -122,7 +122,7 @@ func TestMember(t *testing.T) {
 	n.refuses(Choice{Name: "node2"}, "cannot be renamed") // with the data of a version that wrote no note
 	n.refuses(Choice{Module: n.two}, "would lose access to its tokens")
 
-	n.must(membernote.Write(n.data, membernote.Note{Name: "node1", PeerAddress: "node1.example:7443", WebURL: "https://node1.example", Module: "ours", Library: n.one}))
+	n.must(memberfile.Write(n.data, memberfile.Note{Name: "node1", PeerAddress: "node1.example:7443", WebURL: "https://node1.example", Module: "ours", Library: n.one}))
 	n.write(n.path, n.blank) // purged and installed again
 	n.refuses(Choice{Module: n.two}, "choose that first")
 	n.refuses(Choice{Module: n.one, Name: "node2"}, "cannot be renamed")

@@ -14,7 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/systemd"
-	"github.com/keyferry/keyferry/internal/membernote"
+	"github.com/keyferry/keyferry/internal/peer/memberfile"
 )
 
 // A Result is the outcome of one check.
@@ -64,7 +64,7 @@ type request struct {
 type checker struct {
 	request
 	cfg       config.File
-	member    membernote.Note
+	member    memberfile.Note
 	ownDaemon bool     // Daemon has this data directory
 	onCards   []string // modules whose tokens are in card readers
 	findings  []Finding
@@ -131,11 +131,11 @@ func (c *checker) configuration() bool {
 	if c.cfg, err = config.Read(c.Path); !c.passes(subject, err) {
 		return false
 	}
-	c.member, err = membernote.Read(c.cfg.DataDir)
+	c.member, err = memberfile.Read(c.cfg.DataDir)
 	if errors.Is(err, fs.ErrPermission) {
 		err = nil // dataDir reports it
 	}
-	if c.passes(subject, errors.Join(err, membernote.CheckName(c.cfg.DataDir, c.member.Name, c.cfg.Name))) {
+	if c.passes(subject, errors.Join(err, memberfile.CheckName(c.cfg.DataDir, c.member.Name, c.cfg.Name))) {
 		c.ok(subject, "%s is valid, for node %s", c.Path, c.cfg.Name)
 	}
 	if info, err := os.Stat(c.Path); err == nil && info.Mode()&0o002 != 0 {

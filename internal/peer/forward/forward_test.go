@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/once"
+	"github.com/keyferry/keyferry/internal/peer/replay"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -146,7 +146,7 @@ func TestRefusedRequests(t *testing.T) {
 		"another account": {edit(func(h *head) { h.Login.Account = "bob" }), "cannot be decrypted"},
 		"another epoch":   {edit(func(h *head) { h.Login.Epoch++ }), "cannot be decrypted"},
 		"another path":    {edit(func(h *head) { h.URI = "/slots/b" }), "cannot be decrypted"},
-		"another nonce":   {edit(func(h *head) { h.Stamp = once.NewStamp() }), "cannot be decrypted"},
+		"another nonce":   {edit(func(h *head) { h.Stamp = replay.NewStamp() }), "cannot be decrypted"},
 		"another method":  {edit(func(h *head) { h.Method = http.MethodDelete }), "not well-formed"},
 		"another host":    {edit(func(h *head) { h.URI = "@node3/" }), "not well-formed"},
 		"another target":  {edit(func(h *head) { h.To = "node3" }), "another node"},

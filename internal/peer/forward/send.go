@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/once"
+	"github.com/keyferry/keyferry/internal/peer/replay"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -72,7 +72,7 @@ func failureOf(q Request) error {
 
 func (p *Peer) send(ctx context.Context, node string, q Request, body io.Reader) (*http.Response, error) {
 	s := p.h.State()
-	h, err := json.Marshal(head{Cluster: s.Cluster.ID, From: p.h.Name(), To: node, Index: s.Index, Stamp: once.NewStamp(), Request: q})
+	h, err := json.Marshal(head{Cluster: s.Cluster.ID, From: p.h.Name(), To: node, Index: s.Index, Stamp: replay.NewStamp(), Request: q})
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,6 @@
-// Package membernote keeps a note in the data directory that says under which name and addresses a node is a member, and where
+// Package memberfile keeps a note in the data directory that says under which name and addresses a node is a member, and where
 // its identity is. Unlike the node's database, it can be read while the daemon runs.
-package membernote
+package memberfile
 
 import (
 	"encoding/json"

@@ -1,5 +1,5 @@
-// Package once lets a node accept a message from another node only once, and only while it is new.
-package once
+// Package replay lets a node accept a message from another node only once, and only while it is new.
+package replay
 
 import (
 	"crypto/rand"

@@ -1,9 +1,9 @@
-// Package sealednode lets a sealed node show that it runs. It cannot speak to other nodes, since its TLS key is sealed too, and a
+// Package sealedprobe lets a sealed node show that it runs. It cannot speak to other nodes, since its TLS key is sealed too, and a
 // restore must not take it for lost.
 //
 // The exchange is one line in each direction, in the clear. The node answers only a caller that names its cluster. An answer proves
 // nothing, and can only make a restore refuse.
-package sealednode
+package sealedprobe
 
 import (
 	"context"

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/keyferry/keyferry/internal/once"
+	"github.com/keyferry/keyferry/internal/peer/replay"
 	"github.com/keyferry/keyferry/node/acts"
 )
 
@@ -24,7 +24,7 @@ const Path = "/node/v1/forward"
 type Peer struct {
 	h      *acts.Host
 	around Around
-	seen   once.Seen
+	seen   replay.Seen
 
 	mu     sync.Mutex
 	stated statedKey // kept, so that the HSM signs it only once
@@ -68,7 +68,7 @@ type head struct {
 	From    string `json:"from"`
 	To      string `json:"to"`
 	Index   uint64 `json:"index"` // of the sender's state
-	once.Stamp
+	replay.Stamp
 	Request
 }
 
