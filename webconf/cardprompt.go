@@ -10,7 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/internal/cards"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"

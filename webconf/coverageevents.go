@@ -10,7 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 )
 
 // /coverage/events is a stream of server-sent events (WHATWG HTML, section 9.2) that says when coverage changes, and how many keys

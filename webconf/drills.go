@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/restore"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/auditlog"
+	"github.com/keyferry/keyferry/internal/web/auditlog"
 	"github.com/keyferry/keyferry/webconf/situation"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/authn"
-	"github.com/keyferry/keyferry/internal/httperr"
 	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 )
 
 // This node as the target of a forwarded request: the same guard and handler as for a browser, with the answer collected.

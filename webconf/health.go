@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/nodekey"

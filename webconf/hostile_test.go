@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
 // sesame is in every code and password that is sent here. No answer and no log may have it.

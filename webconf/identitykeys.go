@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/words"
 )

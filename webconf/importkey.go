@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"

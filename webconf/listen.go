@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
 // HTTPServer is how the console is served, with the limits that hold before a handler runs. Its listener should be a

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
 // TestCrowd: whoever opens more connections than there may be loses their own, and nobody else's.

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/paths"

@@ -2,8 +2,8 @@ package webconf
 
 import (
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/auditlog"
 	"github.com/keyferry/keyferry/internal/console/overview"
+	"github.com/keyferry/keyferry/internal/web/auditlog"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 )

@@ -2,7 +2,7 @@ package webconf
 
 import (
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/people"
 )
 

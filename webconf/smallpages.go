@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/webconf/words"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/authn"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/people"
 	"github.com/keyferry/keyferry/webconf/words"

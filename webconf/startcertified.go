@@ -9,7 +9,7 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
 func main() {

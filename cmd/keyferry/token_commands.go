@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/spf13/cobra"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/authn"
 	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/pquerna/otp/totp"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
 // A Remote is a node that is reached over HTTPS.

@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/authn"
+	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
 // GetCaller returns who is calling, and with which roles. It works with any valid API token.

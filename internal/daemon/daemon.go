@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon/config"
 	"github.com/keyferry/keyferry/internal/daemon/support"
 	"github.com/keyferry/keyferry/internal/sys/proc"
-	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/internal/web/webcert"
 )
 
 func TestConsoleProblems(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/httperr"
-	"github.com/keyferry/keyferry/internal/httpserve"
+	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 )
 
 // decodeBody sets the fields of q that are sent in the body. The handler of a form reads it itself, part by part.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/authn"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 )
 
 // NetworkHandler returns the API for HTTPS. It accepts no cookie, and no caller is the node's console.

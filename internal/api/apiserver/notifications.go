@@ -2,8 +2,8 @@ package apiserver
 
 import (
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/httpserve"
 	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
 )
 
 func notificationRoutes() []route {

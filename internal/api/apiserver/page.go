@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 )
 
 // paginate returns the part of a list that p asks for, and links to the next part. The list must have

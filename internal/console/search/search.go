@@ -11,9 +11,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/auditlog"
 	"github.com/keyferry/keyferry/internal/console/guides"
 	"github.com/keyferry/keyferry/internal/console/keylist"
+	"github.com/keyferry/keyferry/internal/web/auditlog"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"
 	"github.com/keyferry/keyferry/webconf/words"

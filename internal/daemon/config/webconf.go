@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/proxies"
-	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/internal/web/proxies"
+	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node/people"
 )
 

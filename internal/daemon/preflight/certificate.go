@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/webcert"
+	"github.com/keyferry/keyferry/internal/web/webcert"
 )
 
 // certificate checks the console's certificate from files, if there is one.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/authn"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/authn"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/labstack/echo/v4"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/httperr"
+	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/syncpkg"
 )
