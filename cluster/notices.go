@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Notices is the ledger of notifications: which problems are open, and who has been told. Package internal/notify keeps it. It has
+// Notices is the ledger of notifications: which problems are open, and who has been told. Package internal/status/notify keeps it. It has
 // no texts and no addresses, since those can contain key labels and secrets. Nothing but notifications depends on it.
 type Notices struct {
 	Version    uint64            `json:"version"` // counts the changes

@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/node/audit"

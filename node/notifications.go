@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// What package internal/notify needs of a node: the other nodes, the store and the audit log.
+// What package internal/status/notify needs of a node: the other nodes, the store and the audit log.
 
 const (
 	problemsPath = "/node/v1/problems"

@@ -2,7 +2,7 @@ package webconf
 
 import (
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 

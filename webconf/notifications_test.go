@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 func notificationPages(now time.Time, text string) []page {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/api/apiserver"
-	"github.com/keyferry/keyferry/internal/notify/onnode"
 	"github.com/keyferry/keyferry/internal/peer/forward"
+	"github.com/keyferry/keyferry/internal/status/notify/source"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/internal/web/proxies"
@@ -94,7 +94,7 @@ func New(cfg Config) (*Server, error) {
 		ClientCertificate: s.clientCertificate,
 	})
 	s.serveForwarded(consoleRoutes())
-	onnode.Attach(cfg.Node, &s.now, cfg.Log.With("part", "notify"))
+	source.Attach(cfg.Node, &s.now, cfg.Log.With("part", "notify"))
 	return s, nil
 }
 

@@ -29,13 +29,13 @@ import (
 //
 // hsm/worker is the other end of hsm's pipe: only the program itself starts it.
 var house = map[string][]string{
-	"cmd/keyferry":                     {"backup", "card", "card/reader", "internal/api", "cluster", "hsm", "hsm/worker", "identity", "internal/web/authn", "internal/backups/catalog", "internal/keys/certs", "internal/backups/checklist", "internal/daemon/config", "internal/daemon/configure", "internal/daemon", "internal/daemon/demo", "internal/keys/keyfile", "internal/notify", "internal/daemon/preflight", "internal/sys/unixsock", "internal/web/webcert", "internal/daemon/support", "internal/access/explain", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words", "internal/cards/cardworker"},
+	"cmd/keyferry":                     {"backup", "card", "card/reader", "internal/api", "cluster", "hsm", "hsm/worker", "identity", "internal/web/authn", "internal/backups/catalog", "internal/keys/certs", "internal/backups/checklist", "internal/daemon/config", "internal/daemon/configure", "internal/daemon", "internal/daemon/demo", "internal/keys/keyfile", "internal/status/notify", "internal/daemon/preflight", "internal/sys/unixsock", "internal/web/webcert", "internal/daemon/support", "internal/access/explain", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf", "webconf/situation", "webconf/words", "internal/cards/cardworker"},
 	"internal/console/listing":         {},
 	"internal/console/overview":        {"cluster", "internal/backups/catalog", "node/acts", "node/coverage", "node/keysync", "node/slots", "webconf/paths", "webconf/situation", "webconf/words"},
-	"webconf":                          {"assets", "internal/console/keylist", "internal/keys/p11uri", "internal/console/search", "internal/console/overview", "internal/peer/forward", "internal/console/listing", "internal/console/guides", "internal/api", "internal/api/apiserver", "internal/web/httperr", "internal/web/httpserve", "cluster", "hsm", "identity", "internal/web/authn", "internal/web/auditlog", "internal/backups/catalog", "internal/keys/certs", "internal/backups/checklist", "internal/notify", "internal/notify/onnode", "internal/web/proxies", "internal/web/webcert", "internal/access/explain", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words", "card", "internal/cards", "card/reader", "internal/p11client"},
-	"node":                             {"cluster", "hsm", "identity", "internal/peer/forward", "internal/peer/memberfile", "internal/notify", "internal/peer/sealedprobe", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg", "internal/cards", "internal/cards/cardworker", "internal/p11client", "internal/p11client/objects"},
-	"internal/api":                     {"backup", "cluster", "hsm", "identity", "internal/web/authn", "internal/backups/catalog", "internal/keys/certs", "internal/backups/checklist", "internal/notify", "internal/web/webcert", "internal/access/explain", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/sys/unixsock"},
-	"internal/api/apiserver":           {"backup", "cluster", "hsm", "identity", "internal/web/auditlog", "internal/backups/catalog", "internal/keys/certs", "internal/backups/checklist", "internal/notify", "internal/web/webcert", "internal/access/explain", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/api", "internal/web/authn", "internal/web/httperr", "internal/web/httpserve", "webconf/words", "card"},
+	"webconf":                          {"assets", "internal/console/keylist", "internal/keys/p11uri", "internal/console/search", "internal/console/overview", "internal/peer/forward", "internal/console/listing", "internal/console/guides", "internal/api", "internal/api/apiserver", "internal/web/httperr", "internal/web/httpserve", "cluster", "hsm", "identity", "internal/web/authn", "internal/web/auditlog", "internal/backups/catalog", "internal/keys/certs", "internal/backups/checklist", "internal/status/notify", "internal/status/notify/source", "internal/web/proxies", "internal/web/webcert", "internal/access/explain", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "pubkey", "syncpkg", "webconf/paths", "webconf/situation", "webconf/words", "card", "internal/cards", "card/reader", "internal/p11client"},
+	"node":                             {"cluster", "hsm", "identity", "internal/peer/forward", "internal/peer/memberfile", "internal/status/notify", "internal/peer/sealedprobe", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "node/store", "node/tokens", "syncpkg", "internal/cards", "internal/cards/cardworker", "internal/p11client", "internal/p11client/objects"},
+	"internal/api":                     {"backup", "cluster", "hsm", "identity", "internal/web/authn", "internal/backups/catalog", "internal/keys/certs", "internal/backups/checklist", "internal/status/notify", "internal/web/webcert", "internal/access/explain", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/sys/unixsock"},
+	"internal/api/apiserver":           {"backup", "cluster", "hsm", "identity", "internal/web/auditlog", "internal/backups/catalog", "internal/keys/certs", "internal/backups/checklist", "internal/status/notify", "internal/web/webcert", "internal/access/explain", "node", "node/acts", "node/approvals", "node/apps", "node/audit", "node/backups", "node/coverage", "node/custody", "node/escrow", "node/hsms", "node/inventory", "node/issuing", "node/keysync", "node/libraries", "node/modules", "node/nodekey", "node/people", "node/recovery", "node/restore", "node/settings", "node/signing", "node/slots", "syncpkg", "webconf/situation", "internal/api", "internal/web/authn", "internal/web/httperr", "internal/web/httpserve", "webconf/words", "card"},
 	"internal/api/openapi":             {"cluster", "internal/api", "internal/keys/reconcile"},
 	"internal/web/httperr":             {"cluster", "hsm", "internal/api", "node", "node/acts", "node/backups", "node/nodekey", "node/people", "node/signing", "syncpkg"},
 	"internal/web/httpserve":           {"cluster", "internal/api", "internal/web/authn", "internal/web/httperr", "node", "node/acts", "node/restore", "syncpkg", "webconf/words"},
@@ -75,6 +75,7 @@ var house = map[string][]string{
 	"internal/console/search":          {"cluster", "internal/web/auditlog", "internal/console/guides", "internal/console/keylist", "webconf/paths", "webconf/situation", "webconf/words"},
 	"internal/keys/keycache":           {"cluster"},
 	"internal/sys/proc":                {},
+	"internal/status":                  {},
 	"internal/web":                     {},
 	"internal/peer":                    {},
 	"internal/keys":                    {},
@@ -89,15 +90,15 @@ var house = map[string][]string{
 	"internal/peer/sealedprobe":        {},
 	"internal/keys/certs":              {"pubkey"},
 	"internal/backups/checklist":       {"cluster", "internal/backups/catalog", "node/acts"},
-	"internal/daemon/config":           {"cluster", "identity", "internal/peer/memberfile", "internal/notify", "internal/notify/send", "internal/web/proxies", "internal/web/webcert", "node", "node/apps", "node/audit", "node/backups", "node/libraries", "node/nodekey", "node/people", "syncpkg", "internal/cards/cardworker"},
-	"internal/notify":                  {"cluster"},
+	"internal/daemon/config":           {"cluster", "identity", "internal/peer/memberfile", "internal/status/notify", "internal/status/notify/send", "internal/web/proxies", "internal/web/webcert", "node", "node/apps", "node/audit", "node/backups", "node/libraries", "node/nodekey", "node/people", "syncpkg", "internal/cards/cardworker"},
+	"internal/status/notify":           {"cluster"},
 	"internal/daemon/configure":        {"internal/daemon/config", "internal/peer/memberfile", "internal/daemon/systemd", "node/libraries", "node/store"},
 	"internal/peer/memberfile":         {"node/store"},
 	"internal/daemon/systemd":          {"internal/daemon/config"},
 	"internal/daemon/preflight":        {"hsm", "identity", "internal/daemon/config", "internal/peer/memberfile", "internal/daemon/systemd", "internal/web/webcert", "node/apps", "node/backups", "node/codefiles", "node/libraries", "syncpkg", "card/reader", "internal/cards/cardworker"},
-	"internal/notify/onnode":           {"cluster", "internal/notify", "node", "node/acts", "node/nodekey", "webconf/paths", "webconf/situation", "webconf/words"},
+	"internal/status/notify/source":    {"cluster", "internal/status/notify", "node", "node/acts", "node/nodekey", "webconf/paths", "webconf/situation", "webconf/words"},
 	"internal/access":                  {},
-	"internal/notify/send":             {"identity", "internal/notify", "internal/sys/httpclient"},
+	"internal/status/notify/send":      {"identity", "internal/status/notify", "internal/sys/httpclient"},
 	"internal/sys/httpclient":          {"identity"},
 	"internal/dev/testenv":             {},
 	"internal/keys/keyfile":            {"identity", "internal/keys/certs", "pubkey"},
@@ -147,7 +148,7 @@ var house = map[string][]string{
 	"cluster/link":                     {"cluster/retry"},
 	"cluster/link/linktest":            {},
 	"webconf/paths":                    {},
-	"webconf/situation":                {"cluster", "hsm", "internal/backups/catalog", "internal/backups/checklist", "internal/keys/keycache", "internal/notify", "internal/web/webcert", "internal/access/explain", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
+	"webconf/situation":                {"cluster", "hsm", "internal/backups/catalog", "internal/backups/checklist", "internal/keys/keycache", "internal/status/notify", "internal/web/webcert", "internal/access/explain", "node", "node/acts", "node/apps", "node/audit", "node/backups", "node/coverage", "node/escrow", "node/issuing", "node/keysync", "node/modules", "node/slots", "webconf/paths", "webconf/words"},
 }
 
 // owners of large libraries. What belongs to a package belongs to its parts, too.
@@ -160,7 +161,7 @@ var owners = map[string][]string{
 	"github.com/klauspost/":        {"backup"},
 	"github.com/pkg/sftp":          {"node/backups", "internal/daemon/demo"},
 	"github.com/miekg/pkcs11":      {"hsm/worker", "card/reader", "bench", "hsm/hsmtest", "internal/p11client/cryptoki"}, // the last stands for other programs
-	"github.com/wneessen/go-mail":  {"internal/notify/send"},
+	"github.com/wneessen/go-mail":  {"internal/status/notify/send"},
 	"github.com/getkin/":           {"internal/api/openapi"},
 	"github.com/spf13/cobra":       {"cmd/keyferry", "cmd/keyferry-client"},
 	"github.com/pelletier/go-toml": {"cmd/keyferry", "internal/daemon/config", "internal/daemon/demo"},
@@ -168,7 +169,7 @@ var owners = map[string][]string{
 	"github.com/yuin/goldmark":     {"internal/console/guides"},
 	"go.etcd.io/bbolt":             {"cluster", "node"},
 	"golang.org/x/crypto":          {"internal/keys/certs", "internal/daemon/demo", "internal/keys/keyfile", "node", "pubkey"},
-	"net/http":                     {"internal/api/openapi", "internal/api", "internal/api/apiserver", "internal/web/httperr", "internal/web/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/web/authn", "internal/daemon", "internal/daemon/demo", "internal/notify/send", "internal/sys/httpclient", "internal/peer/forward"},
+	"net/http":                     {"internal/api/openapi", "internal/api", "internal/api/apiserver", "internal/web/httperr", "internal/web/httpserve", "cmd/keyferry", "webconf", "node", "cluster", "internal/web/authn", "internal/daemon", "internal/daemon/demo", "internal/status/notify/send", "internal/sys/httpclient", "internal/peer/forward"},
 }
 
 // TestHouse compares the imports with the picture.

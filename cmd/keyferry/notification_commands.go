@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/spf13/cobra"
 )
 

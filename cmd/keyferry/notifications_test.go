@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 // hasty is the timing of daemons that tests start with "serve-until". Warnings wait long, so that only urgent problems arrive.

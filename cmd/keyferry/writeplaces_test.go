@@ -119,7 +119,7 @@ var likeOthers = map[string]string{
 	"store: identity":     "TestKilledWhileReplacingKeys",
 	"store: modules":      "as jobs: a self-test is made again",
 	"store: registered":   "who registers a module is told, and does it again",
-	"store: notices":      "the node goes on with it in memory, and a restart may repeat a message (TestFullDisk in internal/notify)",
+	"store: notices":      "the node goes on with it in memory, and a restart may repeat a message (TestFullDisk in internal/status/notify)",
 	"store: hsms":         "other nodes tell it again within a minute",
 	"store: start":        "before there is a cluster: who founds or joins begins again (TestFirstStartOfADaemon)",
 	"store: trail":        "as jobs: the trail is signed again",

@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 // GetNotifications returns the recipients of all nodes with their deliveries and failures, and the

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 // A refused address is a problem until a mail has reached all addresses, or the addresses have changed.

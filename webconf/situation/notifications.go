@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/words"

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"

@@ -2,7 +2,7 @@ package apiserver
 
 import (
 	"github.com/keyferry/keyferry/internal/api"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 )
 

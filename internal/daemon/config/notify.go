@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/notify"
-	"github.com/keyferry/keyferry/internal/notify/send"
+	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/status/notify/send"
 )
 
 // Notify is a recipient of notifications: mail addresses or a webhook.

@@ -3,7 +3,7 @@ package send
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 var jsonFormat = format{body: jsonBody}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 // Teams takes about 28 KB in a post, and counts two bytes for a character. A workflow answers before it posts,

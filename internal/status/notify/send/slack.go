@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 // Slack takes 50 blocks in a post, of which a message needs two, and 3000 characters in a text.

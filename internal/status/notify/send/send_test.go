@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"golang.org/x/text/encoding/unicode"
 )
 

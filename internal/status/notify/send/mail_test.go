@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 // A mailServer is aiosmtpd; see testdata/mailserver.py.

@@ -18,7 +18,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 type request struct {
@@ -53,7 +53,7 @@ func decode[T any](t *testing.T, b []byte) (v T) {
 // example is the first block of a language in the guide.
 func example(t *testing.T, language string) string {
 	t.Helper()
-	guide, err := os.ReadFile("../../../docs/guides/notification-recipients.md")
+	guide, err := os.ReadFile("../../../../docs/guides/notification-recipients.md")
 	if err != nil {
 		t.Fatal(err)
 	}

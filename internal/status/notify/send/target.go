@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 // Limits in bytes for the parts of a message that people read. With them, any one message fits into a chat post.

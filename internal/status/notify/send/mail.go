@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
 // remembered is how long after its last attempt a mailer knows which addresses have a message.

@@ -1,4 +1,4 @@
-package onnode
+package source
 
 import (
 	"cmp"
@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/webconf/paths"
 	"github.com/keyferry/keyferry/webconf/situation"

@@ -1,5 +1,5 @@
-// Package onnode connects the reporter of package notify to a node and its status page.
-package onnode
+// Package source connects the reporter of package notify to a node and its status page.
+package source
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/webconf/situation"

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/notify"
+	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
 
