@@ -149,7 +149,7 @@ soak: deps-test search search-fixes ## these two, and faults at random: historie
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^Test(SameObjects|SlowPrograms|ReplayedHistories)$$' -timeout 50h ./node
 	KEYFERRY_SOAK=$(or $(ROUNDS),$(if $(TIME),1000000,500)) KEYFERRY_TIME=$(or $(TIME),24h) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestHierarchies$$' -timeout 50h ./node/issuing
 	KEYFERRY_DEPTH=5 KEYFERRY_HISTORIES=100000 KEYFERRY_SEED=$(SEED) $(GO) test -v -timeout 50h ./internal/keys/reconcile/model ./internal/backups/catalog
-	KEYFERRY_HISTORIES=3000 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSourceIsCurrent$$' -v -timeout 50h ./webconf/situation
+	KEYFERRY_HISTORIES=3000 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestSourceIsCurrent$$' -v -timeout 50h ./internal/status/situation
 	KEYFERRY_SOAK=1 KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestRandomFaults$$' -timeout 50h ./internal/status/notify
 	KEYFERRY_SOAK=1 $(GO) test -run '^TestPulledOutAtEachCommand$$' -count=1 ./internal/cards/cardworker
 	KEYFERRY_SOAK=$(or $(BACKUPS),50) KEYFERRY_SEED=$(SEED) $(GO) test -run '^TestBackupHistories$$' -v -timeout 50h ./cmd/keyferry
@@ -244,7 +244,7 @@ docs: ## write the OpenAPI document, docs/api and the API's table of permissions
 	$(GO) test ./internal/api/openapi -run '^TestDocumentIsCurrent$$' -count=1 -update
 	$(GO) test ./internal/api/apiserver -run '^TestServer$$/^Permissions$$' -count=1 -update
 	$(GO) test ./internal/daemon/config -run '^TestSettingsReference$$' -count=1 -update
-	$(GO) test ./webconf/situation -run '^TestGuideHasAllKinds$$' -count=1 -update
+	$(GO) test ./internal/status/situation -run '^TestGuideHasAllKinds$$' -count=1 -update
 	$(GO) test ./hsm -run '^TestPairs$$' -count=1 -update
 	$(GO) test ./node -run '^TestWhichHSMs$$' -count=1 -update
 

@@ -63,7 +63,7 @@ type BackupRun struct {
 	Before int64     `json:"before,omitempty"` // the size of the successful one before it
 	Local  bool      `json:"local,omitempty"`  // the destination is on the machine of the node
 
-	// Opens is a digest that describes the newest backup there that can be restored, as are Guards and Codes; see backedup.OpensOf.
+	// Opens is a digest that describes the newest backup there that can be restored, as are Guards and Codes; see catalog.OpensOf.
 	// They are empty if there is none.
 	Opens  string `json:"opens,omitempty" since:"4"`
 	Guards string `json:"guards,omitempty" since:"4"`

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/retry"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 // Config says which module to run, and how.

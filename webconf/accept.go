@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // Keys that cannot travel: people accept that they stay where they are, or replace them.

@@ -9,7 +9,6 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // TestAcceptKeys: keys that were created not extractable are a warning until somebody accepts them, by form, for several at once
@@ -90,14 +89,12 @@ func TestAcceptKeys(t *testing.T) {
 	if p := problems(); strings.Contains(p, "stays-") || strings.Contains(p, "cannot be copied") || strings.Contains(p, "only on node1") {
 		t.Errorf("what was accepted is a problem still:\n%s", p)
 	}
-	metrics := map[string]float64{}
-	measureSituation(a.web.now.Look(a.Member), func(d *prometheus.Desc, value float64, labels ...string) {
-		if d == gaugeStays || d == gaugeReady || d == gaugeAlone {
-			metrics[strings.Join(labels, " ")] += value
-		}
-	})
-	if metrics["ca true"] != 3 || metrics["ca false"] != 0 || metrics["ca node1"] != 0 {
-		t.Errorf("metrics: %v", metrics)
+	series := scrape(t, metricsOf(a.web.now.Look(a.Member)))
+	sum := func(accepted string) float64 {
+		return series["keyferry_keys_staying{accepted="+accepted+" slot=ca}"] + series["keyferry_slot_keys{ready="+accepted+" slot=ca}"]
+	}
+	if sum("true") != 3 || sum("false") != 0 || series["keyferry_keys_alone{node=node1 slot=ca}"] != 0 {
+		t.Errorf("metrics: %v", series)
 	}
 	alice.get("/coverage").wants(t, http.StatusOK, "3 keys are accepted as missing on other nodes")
 

@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/authn"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/people"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 type accountView struct {

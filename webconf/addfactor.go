@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/people"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 type enrolView struct {

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // Tokens that wait to take part in a slot.

@@ -20,13 +20,14 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/status/metrics"
 	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/modules"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 const (
@@ -133,12 +134,11 @@ func (c alertCase) exported(t *testing.T) (text []byte, now time.Time) {
 	v.OwnerEnds, v.IdentityEnds = v.Now.AddDate(10, 0, 0), map[string]time.Time{"node1": v.Now.Add(91 * aDay)}
 	c.change(v)
 	w := httptest.NewRecorder()
-	measure := func(put measured) {
-		put(gaugeMember, 1)
-		measureConsole(v.Console, put)
-		measureSituation(v, put)
+	measure := func(put metrics.Sink) {
+		metrics.MeasureConsole(v.Console, put)
+		metrics.MeasureSituation(v, put)
 	}
-	gauges{measure, slog.New(slog.DiscardHandler)}.handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metrics.Serve(measure, slog.New(slog.DiscardHandler)).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	if w.Code != http.StatusOK {
 		t.Fatalf("%s: %d %s", c.name, w.Code, w.Body)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +21,6 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // TestAPIBeforeMembership: a new node has a status, can found and can join, and nothing else.

@@ -11,12 +11,12 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/apps"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // An applicationRow is one application with its last restarts.

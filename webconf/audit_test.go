@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/people"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // TestExportAudit: what a browser gets verifies offline; who may not export gets nothing, and that is an

@@ -10,8 +10,8 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/internal/cards"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // Every page that needs a smart card has the same prompt: it waits for the card in a reader of this node, or shows the request for

@@ -6,10 +6,10 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // The steps in which a custodian's card answers: to register, to agree to a spare, to change hands, and to activate slots.

@@ -16,10 +16,10 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cards"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/node/restore"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // cardPages are the pages about smart cards.

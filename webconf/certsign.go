@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // A CA key signs the request of another machine: read the request, choose what to issue, review, sign.

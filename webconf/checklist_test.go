@@ -7,8 +7,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/checklist"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // checklistPages show the checklist with each item open, with dismissals, and finished.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/console/keylist"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // attached names the file that an answer is kept in.

@@ -30,6 +30,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/dev/pivcard"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -37,7 +38,6 @@ import (
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // onDevice is a cluster whose slot "ca" is on a device that keeps its keys. Its nodes have their identity in SoftHSM.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/auditlog"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 func TestAlone(t *testing.T) {

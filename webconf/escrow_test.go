@@ -7,10 +7,10 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/escrow"
 	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // escrowPages are the pages about keys in escrow.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/labstack/echo/v4"
 )
 

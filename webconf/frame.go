@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/internal/status/situation"
 )
 
 // A frame is what surrounds every page.

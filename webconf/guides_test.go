@@ -65,7 +65,7 @@ func TestLinksToGuides(t *testing.T) {
 		}
 	}
 	link := regexp.MustCompile(`(?:"/guides/|\bGuide(?::| =) +")([\w/-]+(?:#[\w-]+)?)"`)
-	for dir, pattern := range map[fs.FS]string{assets.Templates(): "*.html", os.DirFS("."): "*.go", os.DirFS("situation"): "*.go", os.DirFS("paths"): "*.go"} {
+	for dir, pattern := range map[fs.FS]string{assets.Templates(): "*.html", os.DirFS("."): "*.go", os.DirFS("../internal/status/situation"): "*.go", os.DirFS("paths"): "*.go"} {
 		names, err := fs.Glob(dir, pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatalf("%s: no files: %v", pattern, err)

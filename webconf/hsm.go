@@ -5,10 +5,10 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 type hsmView struct {

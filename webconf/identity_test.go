@@ -17,10 +17,10 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // identitiesOf are identities of a situation's nodes in every state that there is. All trust each other, but

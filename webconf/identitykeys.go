@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 type keysView struct {

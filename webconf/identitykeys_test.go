@@ -9,11 +9,11 @@ import (
 
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // keysPages are the page about replacing keys: nothing under way, mistakes, a change of the owner, and its end nowhere

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/internal/keys/certs"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/pubkey"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // keyCertificates are the certificates that the browser found in a key file.

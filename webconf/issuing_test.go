@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 func issuingPages(v *situation.Situation, text string) []page {

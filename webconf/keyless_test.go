@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/keylist"
-	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/internal/status/situation"
 )
 
 // keylessPage is the list of certificates where node1 has n certificates without a key in Slot01.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/modules"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // TestLimitProblems: an HSM that keeps its keys is a warning where they are to be copied automatically, and says what can be done.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/people"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // meansOf is how somebody logs in who has everything, under names that want to be more.

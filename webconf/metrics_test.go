@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/internal/status/metrics"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
@@ -51,7 +52,7 @@ func seriesName(name string, m *dto.Metric) string {
 }
 
 func metricsOf(v *situation.Situation) http.Handler {
-	return gauges{func(put measured) { measureSituation(v, put) }, slog.New(slog.DiscardHandler)}.handler()
+	return metrics.Serve(func(put metrics.Sink) { metrics.MeasureSituation(v, put) }, slog.New(slog.DiscardHandler))
 }
 
 // TestMetrics: what the numbers are where all is well, and where much is wrong.
@@ -104,7 +105,7 @@ func TestMetricsInTrouble(t *testing.T) {
 	}
 	var log logBuffer
 	w := httptest.NewRecorder()
-	gauges{func(measured) { panic("secret") }, slog.New(slog.NewTextHandler(&log, nil))}.handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metrics.Serve(func(metrics.Sink) { panic("secret") }, slog.New(slog.NewTextHandler(&log, nil))).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	if w.Code != http.StatusInternalServerError || strings.Contains(w.Body.String(), "secret") || !strings.Contains(log.String(), "secret") {
 		t.Errorf("%d %s\n%s", w.Code, w.Body, log.String())
 	}

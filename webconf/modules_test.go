@@ -11,10 +11,10 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/libraries"
 	"github.com/keyferry/keyferry/node/modules"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 func modulePages(v *situation.Situation, text string) []page {

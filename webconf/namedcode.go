@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/webconf/words"
+	"github.com/keyferry/keyferry/internal/status/words"
 )
 
 // A codeInput is the field of a code that exists already. Where the HSM names a user or a key in it, that has a field of its own.

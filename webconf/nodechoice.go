@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 )
 
 // Fields of a form for selected nodes.

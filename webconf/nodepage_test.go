@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/hsms"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 func nodePageOf(v *situation.Situation, name string, r hsms.Report, current bool) page {

@@ -9,11 +9,11 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/custody"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // The page of one smart card, and what people do with it.

@@ -14,9 +14,9 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 	model "github.com/keyferry/keyferry/internal/dev/statetest"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/webconf/situation"
 	"golang.org/x/sys/unix"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/webconf/words"
+	"github.com/keyferry/keyferry/internal/status/words"
 )
 
 func policiesPage(c *call) error { return showPolicies(c, nil) }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/recovery"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 type recoverView struct {

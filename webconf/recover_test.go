@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/recovery"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 func recoverPages(v *situation.Situation, text string) (list []page) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/internal/status/situation"
 )
 
 func offerRemove(_ situation.Token, all situation.Tokens) nodeOffer {

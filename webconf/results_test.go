@@ -2,7 +2,7 @@ package webconf
 
 import (
 	"github.com/keyferry/keyferry/internal/peer/forward"
-	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/internal/status/situation"
 )
 
 // oneLoginPages are the results of a form with each outcome, and the form of an approved request.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // together has node1 and node2 see the same tokens, which alone hold all keys.

@@ -8,9 +8,9 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/keylist"
 	"github.com/keyferry/keyferry/internal/console/search"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/webconf/paths"
-	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // tasks are what people search for that is not the name of a page in the menu.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/settings"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // state names what a page shows, for its picture.

@@ -23,10 +23,10 @@ import (
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/p11clienttest"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/issuing"
 	"github.com/keyferry/keyferry/node/signing"
 	"github.com/keyferry/keyferry/node/signing/signclient"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // fixedKeys stands in for the keys of every slot.

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/apps"
@@ -21,7 +22,6 @@ import (
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/syncpkg"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // evil is what somebody could call a slot, a key or a node in the hope of more.

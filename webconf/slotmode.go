@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 func offerMode(t situation.Token, all situation.Tokens) nodeOffer {

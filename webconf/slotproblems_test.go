@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // close has a slot be closed on a node, as that node and the cluster know it.

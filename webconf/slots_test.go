@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/console/listing"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -19,7 +20,6 @@ import (
 	"github.com/keyferry/keyferry/node/modules"
 	"github.com/keyferry/keyferry/node/nodekey"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 func slotPages(v *situation.Situation, text string) []page {

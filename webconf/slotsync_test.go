@@ -10,9 +10,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keysync"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // waitingOf is keys of a slot that wait to be released, and some that were removed on a node.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 // stolenPages are what a stolen node holds, before it is declared stolen and after.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/modules"
-	"github.com/keyferry/keyferry/webconf/situation"
 )
 
 func offerTest(t situation.Token, _ situation.Tokens) nodeOffer {

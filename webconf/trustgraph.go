@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // A trustGraph is who trusts whom as a drawing: nodes on an ellipse, or side by side when there are two,

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/retry"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const (

@@ -6,10 +6,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/approvals"
 	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/webconf"
-	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/spf13/cobra"
 )
 
@@ -131,7 +130,7 @@ func approvalTable(v approvals.View, row func(...any)) {
 func (a *app) policiesCommand() *cobra.Command {
 	acts := "A policy says how many other people must approve a kind of action. These actions can have one:\n\n"
 	for _, p := range cluster.PolicyActs() {
-		acts += fmt.Sprintf("  %-18s %s\n", p.Act, webconf.PolicyWord(p.Act))
+		acts += fmt.Sprintf("  %-18s %s\n", p.Act, words.PolicyWord(p.Act))
 	}
 	c := a.dataFlag(&cobra.Command{
 		Use:   "policies",

@@ -7,8 +7,8 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/spf13/cobra"
 )
 

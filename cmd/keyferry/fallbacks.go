@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/webconf/words"
+	"github.com/keyferry/keyferry/internal/status/words"
 )
 
 // Commands that remove keys say what brings them back. They ask before they act, because the cluster forgets a key that is gone. An

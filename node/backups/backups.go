@@ -53,7 +53,7 @@ type Around struct {
 	Dir     string        // of the node's data
 	Version string        // of the program
 	Targets []Target      // none: the directory "backups" in Dir
-	Quiet   time.Duration // see backedup.Pace
+	Quiet   time.Duration // see catalog.Pace
 	Slots   Slots
 	Keys    Keys // not used
 

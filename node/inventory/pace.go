@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/retry"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 // How often tokens are looked at. A new key should be known within a second, and an idle node should use less than 2 % of one core.

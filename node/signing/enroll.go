@@ -93,7 +93,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 		Machine: plain(r.Machine, cluster.MaxMachineName), Address: plain(host, 64)})
 }
 
-// minProof is the length of a remote.Proof.
+// minProof is the length of a p11client.Proof.
 const minProof = 32
 
 // plain makes a text from another machine fit for the audit log.

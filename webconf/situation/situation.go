@@ -1,200 +1,61 @@
+// Package situation keeps the released names of the problems of a cluster. The code is in internal/status/situation.
 package situation
 
 import (
-	"maps"
-	"slices"
-	"time"
-
-	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/internal/access/explain"
-	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/internal/status/notify"
-	"github.com/keyferry/keyferry/internal/web/webcert"
-	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/acts"
-	"github.com/keyferry/keyferry/node/apps"
-	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/issuing"
-	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
-	"github.com/keyferry/keyferry/node/slots"
 )
 
-// A Situation is what this node knows at one moment: what pages, banner and the API's status are made
-// of. It is plain data, so that tests can make any.
-type Situation struct {
-	Now     time.Time
-	Node    string
-	State   *cluster.State
-	Status  cluster.Status
-	Slots   []slots.View
-	Limits  []modules.KeyLimit // of these slots
-	Modules map[string]modules.Health
-	Seen    map[string]acts.Seen // by node
-	Needs   []acts.ShareNeed     // of this node
-
-	Audit audit.AuditStatus
-
-	Removed         time.Time        // since when this node knows that it was removed; zero: it is a member
-	Left            *node.LeftBehind // how it was left behind, if it was
-	Apart           *node.LeftBehind // a node that rules without this one, which has a majority, too
-	AdminOpen       bool
-	AdminRefused    error         // why the admin token does not take the stored code
-	ClockLimit      time.Duration // how far clocks may be apart
-	CertificateEnds time.Time     // of this node's TLS certificate
-	OwnerEnds       time.Time
-	IdentityEnds    map[string]time.Time // by node
-	Unnamed         map[string]string    // by node: see node.Unnamed
-	Reloaded        node.Reloaded
-	Swappable       string         // see node.Config
-	Console         webcert.Status // of this node
-
-	AppWaits map[string]string    // application -> what it waits for on this node
-	AppAgain map[string]time.Time // when a restart that failed is tried again on this node
-
-	AppHolds map[string]map[string]apps.Hold // application -> node -> why its restart is postponed
-
-	Coverage []coverage.KeyCoverage
-	Summary  coverage.Summary
-	Waiting  []keysync.Waiting // keys that do not travel before a person has said so
-	Turn     uint64            // of Coverage
-	Tasks    []issuing.Task    // certificates that expire or are missing on this node
-	CAs      []issuing.CA      // keys on this node with a valid CA certificate
-
-	Catalogs map[string]issuing.Catalog // by slot of this node
-
-	Failing []cluster.NoticeRecipient // recipients of notifications that keep failing
-	Outlets []notify.Outlet           // the recipients of this node
-
-	backedUp func() catalog.Coverage // nil: see BackedUp
-	keyless  bool                    // see LookHere
-}
-
-// LookHere is Look without the comparison of keys and backups, which takes long in a large cluster. It is enough for the problems
-// of Local kinds.
-func (s *Source) LookHere(m *node.Member) *Situation {
-	v := &Situation{
-		Now: time.Now(), Node: m.Name(), State: m.State(), Status: m.Cluster.Status(), Slots: m.Slots.Here(), Limits: m.Modules.KeyLimits(), Needs: m.Custody.Needs(),
-		Modules: m.Node().ModuleHealth(), Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(), Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(),
-		keyless: true, Failing: failingRecipients(m), Audit: m.Trail.Status(), AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, ClockLimit: m.Settings.ClockLimit(),
-	}
-	v.backedUp = s.backups.of(v.State)
-	if s.Console != nil {
-		v.Console = s.Console.Status()
-	}
-	v.Reloaded = m.Node().LastReload()
-	if r := m.Node().Reporter(); r != nil {
-		v.Outlets = r.Outlets()
-	}
-	v.AppHolds = map[string]map[string]apps.Hold{}
-	for name, a := range v.State.Apps {
-		v.AppHolds[name] = m.Apps.Holds(name)
-		if !a.On(v.Node) {
-			continue
-		}
-		if why := m.Apps.Waits(name, v.Node); why != "" {
-			v.AppWaits[name] = why
-		}
-		if again := m.Apps.Again(name); !again.IsZero() {
-			v.AppAgain[name] = again
-		}
-	}
-	v.Catalogs = map[string]issuing.Catalog{}
-	for _, slot := range v.Slots {
-		v.Catalogs[slot.Label] = m.Issuing.Catalog(slot.Label)
-		v.Tasks = append(v.Tasks, m.Issuing.Tasks(slot.Label)...)
-		v.CAs = append(v.CAs, m.Issuing.CAs(slot.Label)...)
-	}
-	v.OwnerEnds = m.Identity.Owner().NotAfter
-	for name := range v.State.Nodes {
-		v.Seen[name] = m.Peers.Seen(name)
-	}
-	v.IdentityEnds, v.Unnamed = s.identities.of(v.State.Nodes)
-	if c, err := m.Identity.Certificate(); err == nil {
-		v.CertificateEnds = c.Leaf.NotAfter
-	}
-	return v
-}
-
-// Names are the nodes of the cluster, in order.
-func (v *Situation) Names() []string { return slices.Sorted(maps.Keys(v.State.Nodes)) }
-
-// Silent are the nodes that do not answer, in order.
-func (v *Situation) Silent() []string {
-	return slices.DeleteFunc(v.Names(), func(n string) bool { return v.Seen[n].Answers })
-}
-
-// NeedsOf returns what a node is waiting for from custodians, or nothing if it does not answer.
-func (v *Situation) NeedsOf(name string) []acts.ShareNeed {
-	if name == v.Node {
-		return v.Needs
-	}
-	if !v.Seen[name].Answers {
-		return nil
-	}
-	return v.Seen[name].Health.Needs
-}
-
-// Votes are those of the cluster, and of how many this node has an answer.
-func (v *Situation) Votes() coverage.Votes {
-	return coverage.CountVotes(v.Status.Voters, func(name string) bool { return v.Seen[name].Answers })
-}
-
-// Active counts the open slots of this node.
-func (v *Situation) Active() int {
-	n := 0
-	for _, s := range v.Slots {
-		if s.State == cluster.Active {
-			n++
-		}
-	}
-	return n
-}
-
-// Seats counts the open slots of any node, and all of its slots.
-func (v *Situation) Seats(name string) (active, total int) {
-	if name == v.Node { // known better here than by the cluster
-		return v.Active(), len(v.Slots)
-	}
-	for _, slot := range v.State.Slots {
-		seat, ok := slot.Seats[name]
-		if !ok {
-			continue
-		}
-		total++
-		if seat.State == cluster.Active {
-			active++
-		}
-	}
-	return active, total
-}
-
-// Forecasts tells of each node what happens if it restarts now, this node first.
-func (v *Situation) Forecasts() []coverage.Forecast {
-	around := coverage.Surroundings{Seen: v.Seen, Voters: v.Status.Voters}
-	var list []coverage.Forecast
-	for _, name := range v.Names() {
-		f := coverage.NewForecast(v.State, name, around)
-		if name == v.Node {
-			list = slices.Insert(list, 0, f)
-			continue
-		}
-		list = append(list, f)
-	}
-	return list
-}
+type (
+	Alert                    = situation.Alert
+	AloneOnNode              = situation.AloneOnNode
+	AppState                 = situation.AppState
+	BackupRow                = situation.BackupRow
+	Backups                  = situation.Backups
+	Decision                 = situation.Decision
+	Identity                 = situation.Identity
+	KeyChoice                = situation.KeyChoice
+	KeyCount                 = situation.KeyCount
+	KeyFilter                = situation.KeyFilter
+	Kind                     = situation.Kind
+	Lack                     = situation.Lack
+	Offer                    = situation.Offer
+	Problem                  = situation.Problem
+	Situation                = situation.Situation
+	SlotCopies               = situation.SlotCopies
+	SomeNodes                = situation.SomeNodes
+	Source                   = situation.Source
+	Token                    = situation.Token
+	TokenGroup[T comparable] = situation.TokenGroup[T]
+	Tokens                   = situation.Tokens
+)
 
 const (
-	// certificateWarning is how long before the end of a certificate people are told. A node renews its
-	// TLS certificate 20 days before, so with 10 days left something is wrong.
-	certificateWarning = 10 * 24 * time.Hour
-
-	// mostNamed is how many nodes or slots a sentence names; others are counted.
-	mostNamed = 5
+	Bad       = situation.Bad
+	Info      = situation.Info
+	ShowAlone = situation.ShowAlone
+	ShowGaps  = situation.ShowGaps
+	Warn      = situation.Warn
 )
 
-// WhoCan returns what is needed to find out who can use a key.
-func (v *Situation) WhoCan() explain.Moment {
-	return explain.Moment{State: v.State, Now: v.Now, Offline: v.Silent()}
+var (
+	KeyChoices = situation.KeyChoices
+	Severities = situation.Severities
+)
+
+func Clip(text string) string                         { return situation.Clip(text) }
+func KeyMatches(k coverage.KeyName, text string) bool { return situation.KeyMatches(k, text) }
+func KeyName(k coverage.KeyName) string               { return situation.KeyName(k) }
+func KindOf(code string) Kind                         { return situation.KindOf(code) }
+func Kinds() (list []Kind)                            { return situation.Kinds() }
+func LimitWords(node, slot string, limits []modules.KeyLimit) (text, remedy string) {
+	return situation.LimitWords(node, slot, limits)
 }
+func NewBackups(v *Situation) Backups { return situation.NewBackups(v) }
+func NewKeyFilter(slot, show, node, text string) (KeyFilter, error) {
+	return situation.NewKeyFilter(slot, show, node, text)
+}
+func Request(id string) Identity              { return situation.Request(id) }
+func Sealed(node string) Problem              { return situation.Sealed(node) }
+func Separate(list []Problem) (all []Problem) { return situation.Separate(list) }

@@ -6,9 +6,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/custody"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 func custodyRoutes() []route {

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/signing"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 func signingClientRoutes() []route {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/webconf/situation"
+	"github.com/keyferry/keyferry/internal/status/situation"
 )
 
 // Reader returns another node that can read a certificate that this node does not know. It is empty if there is none.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/internal/backups/catalog"
-	"github.com/keyferry/keyferry/webconf/situation"
-	"github.com/keyferry/keyferry/webconf/words"
+	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 )
 
 // Tones, the worst first.

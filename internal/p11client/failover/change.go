@@ -42,35 +42,35 @@ func newRequestID() (id p11client.RequestID) {
 	return id
 }
 
-// Generate implements remote.Slot.
+// Generate implements p11client.Slot.
 func (s *Slot) Generate(ctx context.Context, p p11client.Proof, r p11client.Generate) ([]p11client.Object, error) {
 	r.Request = newRequestID()
 	changed, err := change(ctx, s, p11client.OpGenerate, "", p, r)
 	return changed.Objects, err
 }
 
-// Keep implements remote.Slot.
+// Keep implements p11client.Slot.
 func (s *Slot) Keep(ctx context.Context, p p11client.Proof, r p11client.Keep) ([]p11client.Object, error) {
 	r.Request = newRequestID()
 	changed, err := change(ctx, s, p11client.OpKeep, r.Key, p, r)
 	return changed.Objects, err
 }
 
-// Store implements remote.Slot.
+// Store implements p11client.Slot.
 func (s *Slot) Store(ctx context.Context, p p11client.Proof, r p11client.Store) ([]p11client.Object, error) {
 	r.Request = newRequestID()
 	changed, err := change(ctx, s, p11client.OpStore, s.newKeyOf(r.Object), p, r)
 	return changed.Objects, err
 }
 
-// Rename implements remote.Slot.
+// Rename implements p11client.Slot.
 func (s *Slot) Rename(ctx context.Context, p p11client.Proof, r p11client.Rename) ([]p11client.Object, error) {
 	r.Request = newRequestID()
 	changed, err := change(ctx, s, p11client.OpRename, r.Ref, p, r)
 	return changed.Objects, err
 }
 
-// Destroy implements remote.Slot.
+// Destroy implements p11client.Slot.
 func (s *Slot) Destroy(ctx context.Context, p p11client.Proof, r p11client.Destroy) error {
 	r.Request = newRequestID()
 	if r.Temporary {
@@ -179,7 +179,7 @@ func (s *Slot) writerFor(ref string, t *tries) *node {
 	return next
 }
 
-// deliver sends a change to a node, and repeats it there until the outcome is known. Otherwise the error is remote.Incomplete.
+// deliver sends a change to a node, and repeats it there until the outcome is known. Otherwise the error is p11client.Incomplete.
 func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], n *node, frame []byte) (p11client.Changed, error) {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()

@@ -10,10 +10,10 @@ import (
 // searchPatience is how long a search waits for nodes before it uses the last view.
 const searchPatience = 5 * time.Second
 
-// Known implements remote.Slot.
+// Known implements p11client.Slot.
 func (s *Slot) Known() *p11client.Objects { return s.view.objects.Load() }
 
-// Objects implements remote.Slot. Searches that arrive during a refresh share the next one.
+// Objects implements p11client.Slot. Searches that arrive during a refresh share the next one.
 func (s *Slot) Objects(ctx context.Context) (*p11client.Objects, error) {
 	v := &s.view
 	arrived := v.started.Load()

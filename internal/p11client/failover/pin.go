@@ -20,7 +20,7 @@ type pinCheck struct {
 	gates    sync.Map                        // for each user, a channel that is full during an attempt and its pause
 }
 
-// Login implements remote.Slot.
+// Login implements p11client.Slot.
 func (s *Slot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
@@ -44,7 +44,7 @@ func (s *Slot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
 	return proof, nil
 }
 
-// Check implements remote.Slot. It needs no pause: without the agent's secret, a proof is no way to try a PIN.
+// Check implements p11client.Slot. It needs no pause: without the agent's secret, a proof is no way to try a PIN.
 func (s *Slot) Check(ctx context.Context, p p11client.Proof) error {
 	if accepted := s.pin.accepted.Load(); accepted != nil {
 		if hmac.Equal(*accepted, p) {

@@ -27,19 +27,19 @@ type Client struct {
 	Addresses   map[string]string // by the name of a node: tried before the address that it advertises
 }
 
-// A Dialer is remote.Dial, or takes its place in tests.
+// A Dialer is p11client.Dial, or takes its place in tests.
 type Dialer func(context.Context, p11client.Node, *tls.Certificate) (*p11client.Conn, error)
 
 // Config is what does not change during the life of a Slot.
 type Config struct {
-	Secret []byte // see remote.NewProof
+	Secret []byte // see p11client.NewProof
 	Log    *slog.Logger
 	Heard  func(p11client.Welcome) // gets what nodes answer in the background; may be nil
 
-	Dial Dialer // remote.Dial if nil
+	Dial Dialer // p11client.Dial if nil
 }
 
-// A Slot implements remote.Slot.
+// A Slot implements p11client.Slot.
 type Slot struct {
 	config Config
 	life   context.Context
@@ -114,22 +114,22 @@ func (s *Slot) members() (all, holders []*node) {
 	return s.nodes, s.holders
 }
 
-// Welcome implements remote.Slot.
+// Welcome implements p11client.Slot.
 func (s *Slot) Welcome() p11client.Welcome { return s.client.Load().Welcome }
 
-// Sign implements remote.Slot.
+// Sign implements p11client.Slot.
 func (s *Slot) Sign(ctx context.Context, p p11client.Proof, r p11client.Sign) ([]byte, error) {
 	data, err := call(ctx, s, p11client.OpSign, r.Key, p, r)
 	return data.Bytes, err
 }
 
-// Decrypt implements remote.Slot.
+// Decrypt implements p11client.Slot.
 func (s *Slot) Decrypt(ctx context.Context, p p11client.Proof, r p11client.Decrypt) ([]byte, error) {
 	data, err := call(ctx, s, p11client.OpDecrypt, r.Key, p, r)
 	return data.Bytes, err
 }
 
-// Random implements remote.Slot.
+// Random implements p11client.Slot.
 func (s *Slot) Random(ctx context.Context, length int) ([]byte, error) {
 	data, err := call(ctx, s, p11client.OpRandom, "", nil, p11client.Random{Length: length})
 	return data.Bytes, err

@@ -13,7 +13,7 @@ import (
 type NodeState struct {
 	Name, Address string
 	Welcome       p11client.Welcome
-	Err           error // a *remote.Error if the node has answered
+	Err           error // a *p11client.Error if the node has answered
 	Took          time.Duration
 	Previous      bool // it knows only the previous certificate
 }

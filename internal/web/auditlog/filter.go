@@ -8,9 +8,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/audit"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // A Filter selects entries. A field with its zero value does not filter.

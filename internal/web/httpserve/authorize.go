@@ -8,9 +8,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/webconf/words"
 )
 
 // Authorize is cluster.Authorize, with a refusal that names the missing role. The decision that

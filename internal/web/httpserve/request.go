@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
-	"github.com/keyferry/keyferry/webconf/words"
 	"github.com/labstack/echo/v4"
 )
 

@@ -1,0 +1,136 @@
+package situation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/backups/catalog"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/backups"
+)
+
+// Backups is how the backups stand, as pages show it.
+type Backups struct {
+	Here string
+	backups.View
+	Rows   []BackupRow
+	Newest time.Time // the last good backup of any node
+}
+
+// A BackupRow is one node and destination.
+type BackupRow struct {
+	Node string
+	cluster.BackupRun
+	Mark words.Mark
+	Next time.Time
+}
+
+func NewBackups(v *Situation) Backups {
+	b := Backups{Here: v.Node, View: backups.OverviewWith(v.State, v.BackedUp(), v.Now)}
+	for _, n := range b.Nodes {
+		if n.Good.After(b.Newest) && !ahead(n.Good, v.Now) {
+			b.Newest = n.Good
+		}
+		if len(n.Runs) == 0 {
+			b.Rows = append(b.Rows, BackupRow{Node: n.Node, Mark: b.mark(cluster.BackupRun{}, v.Now)})
+		}
+		for _, r := range n.Runs {
+			b.Rows = append(b.Rows, BackupRow{n.Node, r, b.mark(r, v.Now), n.Next})
+		}
+	}
+	return b
+}
+
+// Stores reports whether this node has a destination for backups.
+func (b Backups) Stores() bool {
+	return slices.ContainsFunc(b.Rows, func(r BackupRow) bool { return r.Node == b.Here && r.Target != "" })
+}
+
+// ahead reports whether a backup is dated later than clocks differ.
+func ahead(t, now time.Time) bool { return t.Sub(now) > time.Hour }
+
+func (b Backups) tooOld(r cluster.BackupRun, now time.Time) bool {
+	return !r.Good.IsZero() && now.Sub(r.Good) > 2*time.Duration(b.Every)*time.Hour
+}
+
+// mark says how a destination works. Whether the backups are good is a matter of all destinations: see Verdict.
+func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
+	switch {
+	case r.Error != "":
+		return words.Mark{Tone: Bad, Icon: "bad", Word: "Failed"}
+	case r.Unlisted != "":
+		return words.Mark{Tone: Bad, Icon: "bad", Word: "Offline"}
+	case r.Good.IsZero():
+		return words.Mark{Tone: "mute", Icon: "wait", Word: "None yet"}
+	case ahead(r.Good, now):
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "Wrong date"}
+	case b.tooOld(r, now):
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "Too old"}
+	case b.Coverage.Known && r.Opens != b.Opens:
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "None usable"}
+	}
+	return words.Mark{Tone: "mute", Icon: "check", Word: "Stored"}
+}
+
+// Verdict is the backups of the cluster in one word.
+func (b Backups) Verdict() words.Mark {
+	switch c := b.Coverage; {
+	case b.Code == nil:
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "No backups"}
+	case !c.Known:
+		return words.Mark{Tone: "mute", Icon: "wait", Word: "Not known"}
+	case !c.Complete:
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "Incomplete"}
+	case !c.Elsewhere:
+		return words.Mark{Tone: Warn, Icon: "warn", Word: "On the nodes only"}
+	}
+	return words.Mark{Tone: "ok", Icon: "ok", Word: "Good"}
+}
+
+// Notes returns what the backups lack besides keys.
+func (b Backups) Notes() []Problem {
+	if b.Coverage.Restoring { // the status page has the checklist
+		return append([]Problem{backupProblem(restoreUnfinished.of("", ""), Warn, "Keys of the lost cluster are not restored yet.", "They are not counted here. Keep all older backups until the checklist is finished.")}, b.stateProblems()...)
+	}
+	return b.stateProblems()
+}
+
+// A KeyCount is how many keys are backed up equally well.
+type KeyCount struct {
+	words.Mark
+	Keys int
+}
+
+// Counts returns the keys by status: those that are backed up, those that are not, and the others if there are any.
+func (b Backups) Counts() (list []KeyCount) {
+	for _, s := range catalog.Statuses {
+		if n := b.Coverage.Count[s]; n > 0 || s == catalog.Good || s == catalog.Missing && b.Coverage.Known {
+			list = append(list, KeyCount{words.BackedUpMark(s), n})
+		}
+	}
+	return list
+}
+
+// mostWanting is how many keys the page lists that lack a good backup.
+const mostWanting = 50
+
+// Wanting returns the first keys that lack a good backup, the worst first. Keys on the nodes only are left out as long as there is
+// no other place for them.
+func (b Backups) Wanting() []catalog.Key {
+	c := b.Coverage
+	keys := slices.Concat(c.With(catalog.Missing), c.With(catalog.Outdated))
+	if c.Remote {
+		keys = append(keys, c.With(catalog.Local)...)
+	}
+	keys = append(keys, c.With(catalog.Accepted)...)
+	return keys[:min(len(keys), mostWanting)]
+}
+
+// BackedUp judges the backups.
+func (v *Situation) BackedUp() catalog.Coverage {
+	if v.backedUp == nil {
+		return catalog.Of(v.State)
+	}
+	return v.backedUp()
+}

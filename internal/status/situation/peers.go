@@ -1,0 +1,149 @@
+package situation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/webconf/paths"
+)
+
+// Problems of Local kinds reach the other nodes in the answers to their health checks, so no page waits for another node.
+
+const (
+	findingsAge  = 3 * time.Second // after which a node looks again
+	findingsLife = time.Minute     // after which it says nothing, rather than what it found then
+	mostFindings = 20              // in one answer
+)
+
+type findingsCache struct {
+	mu      sync.Mutex
+	looking bool
+	made    time.Time
+	last    *acts.Findings
+}
+
+// Findings returns what this node found when it last looked, or nil. It never waits, and looks again in the background.
+func (s *Source) Findings(m *node.Member) *acts.Findings {
+	c := &s.findings
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	age := time.Since(c.made)
+	if age >= findingsAge && !c.looking {
+		c.looking = true
+		go func() {
+			found := s.LookHere(m).findings()
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.looking, c.made, c.last = false, time.Now(), found
+		}()
+	}
+	if age >= findingsLife {
+		return nil
+	}
+	return c.last
+}
+
+func (v *Situation) findings() *acts.Findings {
+	f := &acts.Findings{}
+	for _, p := range v.Problems() {
+		switch {
+		case !KindOf(p.Kind).Local:
+		case len(f.List) == mostFindings:
+			f.More++
+		default:
+			p = p.ForOthers(v.Node)
+			f.List = append(f.List, acts.Finding{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: p.Subject, Severity: p.Severity, Text: p.Text, Remedy: p.Remedy, Path: p.Path, Action: p.Action})
+		}
+	}
+	return f
+}
+
+// ForOthers words a problem that a node has found for people who read it elsewhere.
+func (p Problem) ForOthers(node string) Problem {
+	named := strings.NewReplacer("This node", node, "this node", node, "this console", "the console of "+node, "this side", "the side of "+node,
+		"keep this one", "keep the one with "+node, " here.", " on "+node+".", " here until", " on "+node+" until")
+	if p.Text = named.Replace(p.Text); !strings.Contains(p.Text, p.Node) {
+		p.Text = p.Node + ": " + p.Text
+	}
+	p.Text, p.Remedy = Clip(p.Text), Clip(named.Replace(p.Remedy))
+	return p
+}
+
+// Clip bounds a text, which may quote an error of any length.
+func Clip(text string) string {
+	const most = 800
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + "…"
+}
+
+// Unheard returns the nodes that are online but do not report their own problems.
+func (v *Situation) Unheard() []string {
+	return slices.DeleteFunc(v.Names(), func(n string) bool { return !v.unheard(n) })
+}
+
+func (v *Situation) unheard(name string) bool {
+	return name != v.Node && v.Seen[name].Answers && v.Seen[name].Health.Findings == nil
+}
+
+// withPeers adds the problems that other nodes report. One that several nodes find, such as an expiring certificate, is listed once.
+func (v *Situation) withPeers(list []Problem) []Problem {
+	if v.Left != nil || !v.Removed.IsZero() {
+		return list
+	}
+	listed := map[string]bool{}
+	for _, p := range list {
+		listed[p.ID] = true
+	}
+	for _, name := range v.Names() {
+		if name == v.Node || !v.Seen[name].Answers {
+			continue
+		}
+		for _, p := range v.problemsOf(name) {
+			if !listed[p.ID] {
+				listed[p.ID], list = true, append(list, p)
+			}
+		}
+	}
+	slices.SortStableFunc(list, byUrgency)
+	return list
+}
+
+// moreProblems is no Kind, because only pages have it.
+const moreProblems = "more_problems"
+
+func (v *Situation) problemsOf(name string) (list []Problem) {
+	h := v.Seen[name].Health
+	if h.Findings == nil { // every version tells this much
+		const remedy = "The console of that node has the details."
+		for _, module := range h.Modules {
+			list = append(list, Problem{moduleStopped.of(name, module), Bad, moduleStopped.Sentence(name, module), remedy, paths.Node(name), "Show node"})
+		}
+		if !h.Admin {
+			list = append(list, Problem{adminClosed.of(name, ""), Bad, adminClosed.Sentence(name, ""), remedy, paths.Node(name), "Show node"})
+		}
+		return list
+	}
+	for _, f := range h.Findings.List {
+		p := Problem{Identity: Identity{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}, Severity: f.Severity, Text: f.Text, Remedy: f.Remedy}
+		if rank(p.Severity) < 0 { // of a newer version
+			p.Severity = Warn
+		}
+		if strings.HasPrefix(f.Path, "/") {
+			p.Path, p.Action = v.PageOn(name, f.Path), f.Action
+		}
+		list = append(list, p)
+	}
+	if n := h.Findings.More; n > 0 && len(list) > 0 {
+		list = append(list, Problem{Identity{ID: moreProblems + "-" + name, Kind: moreProblems, Node: name}, list[len(list)-1].Severity,
+			fmt.Sprintf("%s has %s.", name, words.Plural(n, "more problem")), "Run keyferry status on that node to list all of them.", paths.Node(name), "Show node"})
+	}
+	return list
+}

@@ -1,0 +1,160 @@
+package situation
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// A Token is a node's part of a slot. For other nodes, its View has only what the replicated state says.
+type Token struct {
+	slots.View
+	Online bool // if not, its State is the last one that was reported
+}
+
+// Tokens are those of one slot, by node.
+type Tokens []Token
+
+// SlotLabels returns the slots of the cluster in order, with those of this node that the cluster does not know yet.
+func (v *Situation) SlotLabels() []string {
+	labels := slices.Collect(maps.Keys(v.State.Slots))
+	for _, here := range v.Slots {
+		labels = append(labels, here.Label)
+	}
+	slices.Sort(labels)
+	return slices.Compact(labels)
+}
+
+// Tokens returns the tokens of a slot. Of its own, this node knows better than the cluster.
+func (v *Situation) Tokens(label string) Tokens {
+	var list Tokens
+	if i := slices.IndexFunc(v.Slots, func(s slots.View) bool { return s.Label == label }); i >= 0 {
+		list = append(list, Token{v.Slots[i], true})
+	}
+	for name, s := range v.State.Slots[label].Seats {
+		if name == v.Node {
+			continue
+		}
+		held := v.State.Keys[label][name]
+		list = append(list, Token{slots.View{Label: label, Node: name, Module: s.Module, Serial: s.Serial, Mode: s.Mode, State: s.State, Reason: s.Reason,
+			Keys: len(held.Keys), Loose: held.Loose, Listed: held.Reported, Min: s.MinCode, Max: s.MaxCode, Waits: s.Waits, CodeFacts: s.CodeFacts}, v.Seen[name].Answers})
+	}
+	slices.SortFunc(list, func(a, b Token) int { return cmp.Compare(a.Node, b.Node) })
+	return list
+}
+
+// AuthMode is its authentication mode as people choose it, which may be slots.Kept.
+func (t Token) AuthMode() string { return slots.ModeOf(t.Mode, t.CodeFacts) }
+
+// Active reports whether the slot is known to be active on the node.
+func (t Token) Active() bool { return t.Online && t.State == cluster.Active }
+
+// NeedsCode reports whether somebody can activate it with its code.
+func (t Token) NeedsCode() bool {
+	return t.Online && t.State == cluster.Down && t.Mode == cluster.Manual
+}
+
+// NeedsCustodians reports whether its custodians can activate it.
+func (t Token) NeedsCustodians() bool {
+	return t.Online && t.State == cluster.Down && t.Mode == cluster.Shared
+}
+
+// Generated reports whether only the node knows the code.
+func (t Token) Generated() bool { return t.Mode == cluster.Generated }
+
+// Stored reports whether the node stores the code.
+func (t Token) Stored() bool { return t.Generated() || t.Kept }
+
+// StoredCodeWorks reports whether the node can change the code without being told the current one.
+func (t Token) StoredCodeWorks() bool {
+	return t.Stored() && t.State == cluster.Active && !t.CodeRefused
+}
+
+// Mark is its state in a word or two.
+func (t Token) Mark() words.Mark {
+	switch {
+	case !t.Online:
+		return words.Mark{Tone: "mute", Icon: "unknown", Word: "Unknown"}
+	case t.Active() && t.CodeRefused:
+		return words.Mark{Tone: "warn", Icon: "warn", Word: "Active until restart"}
+	}
+	return words.SeatMark(t.State, t.Mode)
+}
+
+// Where returns the tokens for which f is true.
+func (l Tokens) Where(f func(Token) bool) Tokens {
+	return slices.DeleteFunc(slices.Clone(l), func(t Token) bool { return !f(t) })
+}
+
+// On returns the token of a node, or nil.
+func (l Tokens) On(node string) *Token {
+	if i := slices.IndexFunc(l, func(t Token) bool { return t.Node == node }); i >= 0 {
+		return &l[i]
+	}
+	return nil
+}
+
+// Nodes returns the names of their nodes.
+func (l Tokens) Nodes() SomeNodes {
+	var names []string
+	for _, t := range l {
+		names = append(names, t.Node)
+	}
+	return names
+}
+
+// In returns the tokens in an authentication mode.
+func (l Tokens) In(mode string) Tokens {
+	return l.Where(func(t Token) bool { return t.AuthMode() == mode })
+}
+
+// SomeNodes are nodes that a sentence names if they are few, and counts otherwise.
+type SomeNodes []string
+
+func (n SomeNodes) String() string {
+	if len(n) > mostNamed {
+		return words.Plural(len(n), "node")
+	}
+	return words.And(n)
+}
+
+// A TokenGroup is the nodes whose tokens have something in common.
+type TokenGroup[T comparable] struct {
+	Value T
+	Nodes SomeNodes
+}
+
+func groupTokens[T comparable](l Tokens, by func(Token) T) (groups []TokenGroup[T]) {
+	for _, t := range l {
+		value := by(t)
+		i := slices.IndexFunc(groups, func(g TokenGroup[T]) bool { return g.Value == value })
+		if i < 0 {
+			i, groups = len(groups), append(groups, TokenGroup[T]{Value: value})
+		}
+		groups[i].Nodes = append(groups[i].Nodes, t.Node)
+	}
+	return groups
+}
+
+// States groups the nodes by the Mark of their token.
+func (l Tokens) States() []TokenGroup[words.Mark] {
+	groups := groupTokens(l, Token.Mark)
+	slices.SortStableFunc(groups, func(a, b TokenGroup[words.Mark]) int { return strings.Compare(a.Value.Word, b.Value.Word) })
+	return groups
+}
+
+// Modes groups the nodes by the AuthMode of their token.
+func (l Tokens) Modes() []TokenGroup[string] { return groupTokens(l, Token.AuthMode) }
+
+// Unguarded returns the nodes that activate the slot automatically, although it needs people on others.
+func (l Tokens) Unguarded() SomeNodes {
+	if stored := l.Where(Token.Stored); len(stored) < len(l) {
+		return stored.Nodes()
+	}
+	return nil
+}
