@@ -33,7 +33,7 @@ type Approval struct {
 	Values string `json:"values,omitempty" since:"3"`
 
 	From  List[string] `json:"from,omitzero" since:"4"`   // labels of the slots that its keys come from, where they are new to Slot
-	Gains string       `json:"gains,omitempty" since:"4"` // digest of who gains access by it: see shown.go
+	Gains string       `json:"gains,omitempty" since:"4"` // digest of who gains access by it: see approvals_shown.go
 }
 
 // Vote is one person's approval.

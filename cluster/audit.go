@@ -135,7 +135,7 @@ type BeginAct struct {
 	Signer string       `json:"signer,omitempty" since:"3"` // label of the slot with whose CA key it signs, where that is not the key itself
 	Escrow string       `json:"escrow,omitempty" since:"3"` // fingerprint of the master escrow key for which it wraps a key
 
-	// What the act is to achieve, so that authorization can compare who has access then: see intended.go.
+	// What the act is to achieve, so that authorization can compare who has access then: see access_intended.go.
 	Kept     bool         `json:"kept,omitempty" since:"4"`     // with Mode Manual: the node keeps the code
 	Module   string       `json:"module,omitempty" since:"4"`   // of a token that is new to a slot
 	Token    string       `json:"token,omitempty" since:"4"`    // its serial number, if it exists already

@@ -18,7 +18,7 @@ type Backup struct {
 
 	Drills []Drill `json:"drills,omitempty"` // the newest last
 
-	Keys map[string]BackedUp `json:"keys,omitempty" since:"4"` // by node and slot: see backupstored.go
+	Keys map[string]BackedUp `json:"keys,omitempty" since:"4"` // by node and slot: see backup_stored.go
 }
 
 // IsZero reports whether nothing is known of backups.

@@ -50,7 +50,7 @@ type Held struct {
 	Fingerprint  string    `json:"fp"`    // the fingerprint, which is the same on every node that holds the key
 	Class        string    `json:"class"` // PrivateKey or SecretKey
 	Type         string    `json:"type"`  // such as "EC P-384", "RSA 2048" or "AES 256"
-	ID           string    `json:"id"`    // CKA_ID in hexadecimal; shortened if it is too long (fit.go)
+	ID           string    `json:"id"`    // CKA_ID in hexadecimal; shortened if it is too long (keys_limits.go)
 	Label        string    `json:"label"` // CKA_LABEL; shortened if it is too long
 	Extractable  bool      `json:"extractable,omitempty"`
 	Sensitive    bool      `json:"sensitive,omitempty"`
@@ -63,12 +63,12 @@ type Held struct {
 	CertsGone  Certs     `json:"certs_gone,omitempty"` // certificates that were beside it, and were removed here; oldest first since protocol 3
 	CertsSince time.Time `json:"certs_since,omitzero"` // when Certs or Entry changed last
 
-	Stored      string    `json:"stored,omitempty" since:"3"`      // digest of its names, public key object and certificates; see stored.go
+	Stored      string    `json:"stored,omitempty" since:"3"`      // digest of its names, public key object and certificates; see keys_entries_legacy.go
 	StoredSince time.Time `json:"stored_since,omitzero" since:"3"` // when they were last changed; zero if never
 
 	Use string `json:"use,omitempty" since:"3"` // UseCA or UseOCSP, by its certificate or as its creator has said; empty for other keys
 
-	Entry  reconcile.Encoded `json:"entry,omitzero" since:"4"`   // its names and objects, each with a version; see entries.go
+	Entry  reconcile.Encoded `json:"entry,omitzero" since:"4"`   // its names and objects, each with a version; see keys_entries.go
 	Extra  int               `json:"extra,omitempty" since:"4"`  // further objects of the same key on the token, under other names; they are not copied
 	Astray Certs             `json:"astray,omitempty" since:"4"` // certificates of the key with an ID that no key has
 }

@@ -21,13 +21,13 @@ const Protocol = 5
 const (
 	protocolIDs       = 2 // requests have ids
 	protocolDescribed = 2 // snapshots describe each key once: see heldrecords.go
-	protocolCutIDs    = 3 // the ID of a key may be cut: see fit.go
-	protocolReasons   = 3 // refusals are recorded as codes: see refuse.go
+	protocolCutIDs    = 3 // the ID of a key may be cut: see keys_limits.go
+	protocolReasons   = 3 // refusals are recorded as codes: see refusals.go
 	protocolByDevice  = 3 // HSMs may copy keys themselves
 	protocolOperator  = 3 // there is the role backup operator
-	protocolGuards    = 3 // votes and requests end with their node, and tokens wait to take part: see vouch.go, guards.go
-	protocolRestore   = 4 // a restore keeps the guards of slots and the purposes of keys, and suspends signing clients: see lost.go
-	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see former.go, widening.go
+	protocolGuards    = 3 // votes and requests end with their node, and tokens wait to take part: see approvals_vouch.go, slots_guards.go
+	protocolRestore   = 4 // a restore keeps the guards of slots and the purposes of keys, and suspends signing clients: see restore_slots.go
+	protocolAccess    = 4 // removed tokens are remembered, and authorization compares who has access: see slots_removed.go, access_widening.go
 	protocolForward   = 4 // there is NoteForwarded
 )
 

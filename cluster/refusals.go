@@ -1,354 +1,126 @@
 package cluster
 
-// refusals are all reasons for which apply refuses a command, by their codes. In a sentence, %s and %q are the values of the
-// refusal, in order or by number; of {one|more} the first is taken where the first value is 1. It does not begin with a name,
-// as pages begin it with a capital letter.
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// A refusal is a reason for which apply refuses a command: which kind of failure it is, and how this program says it.
 //
-// Sentences can be improved at any time. Where refusalsbefore.go does not have the code yet, the old sentence goes there, as long
-// as members of protocol 2 are to be followed. Codes, and the number and order of their values, stay: see refuse.go.
-var refusals = map[string]refusal{
-	// Who may do something.
-	"no-permission":      {Denied, "there is no permission %q"},
-	"no-cluster":         {Denied, "there is no cluster yet: set up the first node"},
-	"not-a-member":       {Denied, "node %q is not a member of this cluster"},
-	"speaks-for-another": {Denied, "node %q cannot speak for node %q"},
-	"not-permitted":      {Denied, "this is not allowed for %[1]s"},
-	"account-gone":       {Denied, "there is no account %q"},
-	"account-disabled":   {Denied, "the account %q is disabled: a security officer can enable it"},
-	"other-slots":        {Denied, "%[1]q has the role for this for other slots, but not for slot %[3]q: a security officer can extend it"},
-	"some-slots":         {Denied, "%[1]q has the role for this for some slots only, and this is not about one of them"},
-	"no-person":          {Denied, "%[1]q is not allowed to do this: only nodes do it"},
-	"no-role":            {Denied, "%[1]q does not have the role for this: %[3]s"},
-	"temporary-password": {Denied, "the account %q has a temporary password: log in and choose another one first"},
-	"not-own":            {Denied, "only %q can do this, after logging in"},
-
-	// Accounts and how people log in.
-	"account-exists":         {Conflict, "there is already an account %q: choose another name"},
-	"no-account":             {NotFound, "there is no account %q"},
-	"accounts-full":          {Full, "there are %s accounts, which is the maximum: remove one first"},
-	"own-roles":              {Conflict, "%q is your own account, and nobody can change their own roles: ask another security officer"},
-	"last-officer":           {Conflict, "%q is the last security officer: give another account this role first"},
-	"no-own-account":         {Denied, "there is no account of %s: log in with one first"},
-	"own-password":           {Conflict, `%q is your own account: to change its password, enter the current one on the page "Your account"`},
-	"own-removal":            {Conflict, "%q is your own account: ask another security officer to remove it"},
-	"own-lock":               {Conflict, "%q is your own account, and somebody is guessing its password: ask another security officer to check that and to unlock it"},
-	"not-locked":             {NotFound, "the account %q is not locked"},
-	"lock-long":              {Invalid, "a lock lasts for at most %s hours"},
-	"totp-exists":            {Conflict, "the account %q already has one-time passwords: remove them first"},
-	"totp-changed":           {Conflict, "the one-time passwords of the account were changed at the same moment: try again"},
-	"no-totp":                {NotFound, "the account %q has no one-time passwords"},
-	"totp-used":              {Denied, "this one-time password was already used, and each is valid for one login: wait for the next one"},
-	"passkey-exists":         {Conflict, "this passkey is already registered"},
-	"passkeys-full":          {Full, "the account %q has %s passkeys, which is the maximum: remove one first"},
-	"no-passkey":             {NotFound, "the account %q has no such passkey"},
-	"passkey-copied":         {Denied, "the counter of the passkey %q went from %s to %s, so the passkey may have been copied: remove it and register a new one"},
-	"certificate-exists":     {Conflict, "the account %q already has this certificate"},
-	"certificate-of-another": {Conflict, "this certificate belongs to another account: use a certificate of this person alone"},
-	"certificates-full":      {Full, "the account %q has %s certificates, which is the maximum: remove one first"},
-	"certificate-expired":    {Expired, "the certificate expired on %s: use a current one"},
-	"no-factor":              {NotFound, "the account %q has no such %s"},
-
-	// API tokens.
-	"api-token-revoked":   {Denied, "the API token %q was revoked: create a new one"},
-	"api-token-expired":   {Denied, "the API token %q expired at %s: create a new one"},
-	"api-token-limited":   {Denied, "the API token %[1]q is limited to %[3]s, which does not allow this: use a token with the role for it"},
-	"api-token-in-person": {Denied, "the API token %q cannot do this, because tokens never approve and never manage credentials: log in and do it in person"},
-	"api-token-role":      {Denied, "the account %q does not have the role %s, so its API token cannot have it"},
-	"api-token-exists":    {Conflict, "this API token already exists"},
-	"api-token-name":      {Conflict, "the account %q already has an API token %q: choose another name, or revoke that token"},
-	"api-token-past":      {Expired, "the API token would have expired at %s: choose a later time"},
-	"api-token-long":      {Invalid, "an API token is valid for at most a year: choose an earlier time"},
-	"own-api-tokens-full": {Full, "the account %q has %s API tokens, which is the maximum: revoke one first"},
-	"api-tokens-full":     {Full, "there are %s API tokens, which is the maximum: revoke one first"},
-	"no-api-token":        {NotFound, "the account %q has no API token %q: it may have been revoked already"},
-
-	// The checklist after a restore.
-	"no-checklist":      {Conflict, "no checklist is open: the restore is finished, or the cluster was not restored"},
-	"dismissed-already": {Conflict, "the item %q of the checklist is dismissed already"},
-	"dismissals-full":   {Full, "the checklist has %s dismissals, which is the maximum: restore the other keys"},
-	"key-not-missing":   {Conflict, "the key %s of slot %q is not missing, or is dismissed already: look at the checklist again"},
-
-	// Approvals and policies. Sentences with a number have a form for one, and one for more.
-	"needs-approval":           {NeedsApproval, "this needs the approval of %s {person|people} with the role %s"},
-	"no-policy":                {Conflict, "no policy asks for approval of this: do it without a request"},
-	"requested-already":        {Conflict, "this was already requested, as %s: wait for its approval, or withdraw it"},
-	"request-exists":           {Conflict, "there is already a request %q"},
-	"own-requests-full":        {Full, "%s of your requests are waiting for approval, which is the maximum: withdraw one first"},
-	"requests-full":            {Full, "%s requests are waiting for approval, which is the maximum: some have to be decided or withdrawn first"},
-	"no-request":               {NotFound, "there is no request %q"},
-	"request-outdated":         {Changed, "the request %s would now give other access than when it was made: its requester has to repeat the action, which creates a new request"},
-	"request-expired":          {Expired, "the request %s has expired: the requester has to ask again"},
-	"request-ended":            {Conflict, "the request %s is closed already (%s)"},
-	"approver-without-account": {Denied, "only people with an account can approve: log in with yours"},
-	"own-request":              {Denied, "this was requested by %s, so somebody else has to approve it"},
-	"password-known":           {Denied, "this was requested by %s, who knows the password of %s: change that password before you approve"},
-	"approval-needless":        {Conflict, "no policy asks for approval of this any more: %s can do it now"},
-	"approver-role":            {Denied, "to approve this, %[2]s needs the role %[1]s"},
-	"another-action":           {Conflict, "the request %s is about another action than the one you approved: open it again"},
-	"approval-unsigned":        {Denied, "the policy asks for approvals that are signed with a passkey: approve this on the page of the request in WebConf"},
-	"approved-already":         {Conflict, "this was already approved by %s"},
-	"votes-full":               {Full, "%s people have approved this, which is the maximum"},
-	"another-requester":        {Denied, "the account %s is not the one that requested this: it was created again since"},
-	"withdraw-others":          {Denied, "only %s can withdraw this request; an approver can reject it"},
-	"approved-in-vain":         {Conflict, "approved as %s, but not done: %s"},
-	"signed-another":           {Denied, "the passkey %q signed something else than this request: open the request again"},
-	"signer-unverified":        {Denied, "the device with the passkey %q did not ask for a fingerprint or PIN, so its signature does not count: use one that does"},
-	"signature-wrong":          {Denied, "the signature of the passkey %q is not valid: try again"},
-	"signer-unknown":           {Denied, "this was signed with a passkey that the account %q does not have"},
-	"too-few-approvers":        {Conflict, "%s other {account|accounts} with the role %s could approve, and the policy needs %s, so nothing could be approved: give the role to more people first. A new account counts once its temporary password has been changed"},
-	"too-few-passkeys":         {Conflict, "%s other {account|accounts} with the role %s and a passkey could approve, and the policy needs %s, so nothing could be approved: have more people register passkeys first"},
-	"policy-for-ever":          {Conflict, "nobody could change or remove this policy again, as that needs %s {approval|approvals} by the role %s, besides the security officer who asks: give the role to more people first"},
-	"policy-for-ever-signed":   {Conflict, "nobody could change or remove this policy again, as that needs %s signed {approval|approvals} by the role %s, besides the security officer who asks: have more people register passkeys first"},
-	"approver-needed":          {Conflict, "without %[4]q too few people could approve under the policy on %[2]q, which needs %[1]s by the role %[3]s: change that policy first, or give the role to another account"},
-	"no-such-policy":           {NotFound, "there is no policy on %q"},
-
-	// What somebody else has changed in the meantime.
-	"changed": {Changed, "the %s %q was changed by %s in the meantime, so nothing was done: check how it is now"},
-	"removed": {Changed, "the %s %q was removed by %s in the meantime, so nothing was done"},
-	"created": {Changed, "the %s %q was created by %s in the meantime, so nothing was done: check how it is now"},
-
-	// The settings of the cluster.
-	"settings-changed":      {Changed, "the settings were changed by %s in the meantime, so nothing was done: check how they are now"},
-	"settings-busy":         {Conflict, "the settings are being changed by %s on %s until %s: wait, or take over"},
-	"settings-another":      {Conflict, "the settings are now being changed by %s on %s, so nothing was taken over: check again"},
-	"settings-free":         {Expired, "nobody is changing the settings any more: start without taking over"},
-	"settings-yours":        {Conflict, "you are already changing the settings: there is nobody to take over from"},
-	"lease-ended":           {Expired, "your time to change the settings ended at %s, so nothing was changed: start again"},
-	"lease-taken":           {Conflict, "the settings were taken over at %[3]s by %[1]s on %[2]s, who can change them until %[4]s, so nothing was changed"},
-	"lease-elsewhere":       {Conflict, "you started to change the settings elsewhere, at %s, so nothing was changed here: continue there, or reload this page"},
-	"lease-held":            {Conflict, "the settings are being changed by %s on %s until %s, so nothing was changed"},
-	"lease-taken-and-ended": {Expired, "the settings were taken over by %s on %s at %s, so nothing was changed: start again"},
-	"lease-none":            {Expired, "your time to change the settings has ended, so nothing was changed: start again"},
-
-	// Nodes, and how they come and go.
-	"no-node":                     {NotFound, "there is no node %q in this cluster"},
-	"code-unknown":                {Denied, "the one-time code is not known: check it, or create a new one"},
-	"code-used":                   {Denied, "another node has already used this one-time code: create a new one"},
-	"code-expired":                {Expired, "the one-time code expired at %s: create a new one"},
-	"code-of-another":             {Denied, "the one-time code is for a node named %q, not %q: create one for this node"},
-	"code-exists":                 {Conflict, "this one-time code already exists"},
-	"member-already":              {Conflict, "node %q is already a member"},
-	"codes-full":                  {Full, "%s one-time codes are still valid, which is the maximum: remove some first"},
-	"no-code":                     {NotFound, "there is no such one-time code"},
-	"owner-changing":              {Conflict, "no node can join while the owner of the cluster is being replaced: try again when that is done"},
-	"node-exists":                 {Conflict, "there is already a node %q: choose another name, or remove that node first"},
-	"nodes-full":                  {Full, "the cluster has %s nodes, which is the maximum"},
-	"identity-of-another":         {Conflict, "node %q has or had the same identity key: create another one"},
-	"address-of-another":          {Conflict, "node %q already has the peer address %s: remove that node first, or give this one another address"},
-	"admin-token-of-another":      {Conflict, "node %q already uses the admin token with the serial number %s: choose another token"},
-	"node-too-old":                {Upgrade, "node %q runs an older program than this cluster (protocol %s, and not %s): upgrade the node first"},
-	"in-a-cluster":                {Conflict, "this node is already in the cluster %q"},
-	"another-identity":            {Denied, "the identity key of node %q is not the one it joined with: a security officer has to replace it"},
-	"only-node":                   {Conflict, "node %q is the only one in this cluster, so it cannot be removed"},
-	"stolen-itself":               {Conflict, "node %q cannot declare itself stolen: do this on another node"},
-	"identity-stolen":             {Denied, "this identity key was in the HSM of node %q, which was declared stolen at %s, so it can never join again"},
-	"token-stolen":                {Denied, "the token with the serial number %s belonged to node %q, which was declared stolen at %s, so it can never join again"},
-	"stolen-full":                 {Full, "the cluster remembers %s stolen nodes, which is the maximum: remove the node without declaring it stolen"},
-	"no-stolen-node":              {NotFound, "no node with this identity key was declared stolen"},
-	"no-stolen-key":               {NotFound, "the stolen node %q did not have this key"},
-	"identities-wait":             {Conflict, "identity keys cannot be replaced while the owner of the cluster is being replaced: try again when that is done"},
-	"identity-changing":           {Conflict, "node %q is still changing to the identity key that it got at %s: try again when that is done"},
-	"identity-before":             {Conflict, "node %q had this identity key before, and a replaced key cannot be used again: create another one"},
-	"identity-unused":             {Conflict, "node %q has another identity key than it uses"},
-	"owner-awaited":               {Conflict, "the cluster is already changing to this owner: no certificate of it yet on %s"},
-	"owner-same":                  {Conflict, "the cluster already has this owner"},
-	"owner-before":                {Conflict, "this owner was replaced before and cannot be used again: create another owner key"},
-	"owner-other":                 {Conflict, "the cluster is not being put under that owner"},
-	"certificate-of-another-node": {Denied, "the certificate is not for the identity key of node %q"},
-	"no-voter":                    {NotFound, "there is no node %q in the cluster"},
-	"only-voter":                  {Conflict, "no other node may vote, so node %q has to: without its vote nothing could be changed"},
-	"force-unapproved":            {Denied, "the policy on removing nodes applies here, too: %s {person|people} with the role %s {has|have} to agree, and %s did"},
-
-	// Slots and their codes.
-	"no-slot":                {NotFound, "there is no slot %q"},
-	"no-token":               {NotFound, "node %q has no token in slot %q"},
-	"slots-full":             {Full, "the cluster has %s slots, which is the maximum: remove one first"},
-	"token-elsewhere":        {Conflict, "the token with the serial number %s is already in slot %q"},
-	"generation-gone":        {Conflict, "slot %q has no shared code of generation %s any more"},
-	"outside":                {Conflict, "%s does not take part in slot %q yet, since people guard its keys: a security officer has to let it take part first, or the custodians of the slot under Activation"},
-	"origin-of-others":       {Denied, "the keys come from slot %[2]q, and %[1]q may not work with its keys: ask somebody who may"},
-	"origin-guards":          {Denied, "the keys come from slot %s, whose uses and accounts would apply to slot %q and do not allow this: a security officer can set the uses and accounts of that slot first"},
-	"nothing-remembered":     {NotFound, "no removed slot or token with the label %q is remembered"},
-	"removed-full":           {Full, "%s removed slots are remembered, which is the maximum: a security officer can forget some"},
-	"former-full":            {Full, "too many removed tokens or keys of slot %q are remembered: a security officer can forget them"},
-	"mode-before-restore":    {Denied, "slot %[1]q was in %[2]s mode before the restore: create it in %[2]s mode. Only a security officer can choose another mode"},
-	"shared-before-restore":  {Denied, "custodians shared the code of slot %q before the restore: create it in manual mode, and they take it over. Only a security officer can choose another mode"},
-	"takes-part":             {Conflict, "node %q already takes part in slot %q"},
-	"level-lower":            {Conflict, "keys of slot %q are not copied from %s (security level %s) to %s (security level %s): keys never go to a lower level"},
-	"level-missing":          {Conflict, "keys of slot %q are not copied from %s (security level %s) to %s, whose token has no security level yet: a security officer has to set it first"},
-	"level-software":         {Conflict, "the token of node %q in slot %q is software, so its security level is 1"},
-	"slot-of-others":         {Denied, "the account %q is not one of those that may use slot %q: a security officer can select it on the page of the slot"},
-	"slot-not-for":           {Conflict, "slot %q does not allow %s: choose another slot, or have a security officer allow it on the page of the slot"},
-	"slot-name-taken":        {Conflict, "the name %q is already used for slot %q: choose another one"},
-	"copied-by-device":       {Conflict, "the HSMs copy the keys of slot %q themselves, so no package is needed"},
-	"token-replaced":         {Conflict, "node %q now has another token in slot %q: check the slot again"},
-	"token-left":             {NotFound, "node %q now has another token in slot %q"},
-	"share-of-old-key":       {Conflict, "%q has a new custodian key, and the share is encrypted for the one before: share the code again"},
-	"no-custodian-key":       {Conflict, `%q has no custodian passphrase yet: it is set on the page "Your account"`},
-	"custodian-key-same":     {Conflict, "the new custodian key has the id of the old one"},
-	"custodian-key-replaced": {Conflict, "the custodian key was replaced in the meantime: try again"},
-	"custodians-changed":     {Conflict, "somebody else changed the custodians of slot %q in the meantime, so nothing was done: check them and try again"},
-	"split-same":             {Conflict, "the new split has the id of the old one"},
-	"split-of-another-code":  {Conflict, "the new custodians would have another code than the old ones"},
-	"split-of-other-nodes":   {Conflict, "new custodians of the same code cannot change which nodes have it"},
-	"split-out-of-turn":      {Conflict, "generation %s does not follow %s"},
-	"generations-full":       {Full, "the tokens of slot %q have %s different codes, which is the maximum: bring the nodes that were offline up to date first"},
-	"code-with-custodians":   {Conflict, "only its custodians can rebuild the code of the token of node %q in slot %q, and only from what the cluster keeps: switch the token to another mode first, or confirm that its keys are given up"},
-	"custodians-gone":        {Conflict, "the custodians of slot %q were changed or removed in the meantime: check them and try again"},
-	"code-of-custodians":     {Conflict, "the token of node %q has, or may have, its code from these custodians: switch it to another mode instead"},
-	"custodian-needed":       {Conflict, "%q is one of %s custodians of slot %q, and %s are needed to open it: give the slot other custodians first"},
-
-	// Keys, and where they are.
-	"no-key":                {NotFound, "no node has the key %s in slot %q"},
-	"keys-full":             {Full, "slot %q on node %q holds %s keys; at most %s can be listed"},
-	"data-full":             {Full, "slot %q on node %q holds %s data objects; at most %s can be listed"},
-	"accepted-already":      {Conflict, "the key %[2]s of slot %[3]q is already accepted as staying where it is, by %[1]s at %[4]s"},
-	"being-destroyed":       {Conflict, "the key %s of slot %q is being destroyed on all nodes"},
-	"accepted-another":      {Changed, "the key %s of slot %q is not called %q any more, so nothing was accepted: check which key it is"},
-	"can-be-copied":         {Conflict, "the key %s of slot %q can be copied, so there is nothing to accept: send it to the nodes that lack it, or set which nodes take part in the slot"},
-	"accepted-full":         {Full, "%s keys are accepted as staying where they are, which is the maximum"},
-	"record-without-action": {Conflict, "node %q carries out no action on a certificate in slot %q, so it cannot record one"},
-	"replaced-elsewhere":    {Changed, "the certificate of the key has just been replaced on %s: wait until the new one has arrived here, and check it"},
-	"not-accepted":          {NotFound, "nobody has accepted that the key %s of slot %q stays where it is"},
-	"destroy-by-node":       {Denied, "only people can have a key destroyed on all nodes, not a node"},
-	"destroyed-already":     {Conflict, "the key %s of slot %q is already destroyed on all nodes: %s ordered that at %s"},
-	"destroy-another":       {Changed, "the key %s of slot %q is called %q, not %q, so nothing was destroyed: check which key it is"},
-	"destroy-unable":        {Conflict, "the key %s of slot %q cannot be destroyed by its module on %s: replace it with a new key, or delete it with the device's own tool"},
-	"destroyed-full":        {Full, "%s keys were destroyed on all nodes, which is the maximum that is remembered"},
-	"not-new":               {Conflict, "the key %s of slot %q was not created by this action"},
-	"orders-full":           {Full, "too many changes of certificates in slot %[2]q are waiting for node %[1]q: activate the slot there, or remove the node from it"},
-	"claimed":               {Changed, "another action is changing this key or name in slot %q: try again"},
-	"not-ordered":           {NotFound, "nobody has ordered to destroy the key %s of slot %q"},
-	"not-followed":          {NotFound, "no other node is to follow the deletion of the key %s of slot %q on node %q"},
-	"loss-unconfirmed":      {Conflict, "the token of node %[2]q lost most keys of slot %[1]q at once, so a person has to decide whether the other nodes follow"},
-	"deletion-early":        {Conflict, "the other nodes follow at %s, not earlier"},
-	"keep-by-node":          {Denied, "only people can decide to keep keys that were deleted on a node"},
-	"no-deletion":           {NotFound, "no deletion of the key %s of slot %q is pending, so nothing was done"},
-	"deletion-by-node":      {Denied, "only people can confirm that keys were deleted on purpose"},
-	"not-synchronized":      {Conflict, "the keys of slot %q are no longer synchronized automatically"},
-	"left-out":              {Conflict, "node %q no longer takes part in slot %q"},
-	"no-trust-now":          {Conflict, "node %q does not accept keys from node %q"},
-	"key-destroyed":         {Conflict, "the key %s of slot %q is destroyed on all nodes"},
-	"key-there":             {Conflict, "the key %s of slot %q is already on node %q, or was removed there"},
-	"key-under-way":         {Conflict, "the key %s of slot %q is already on its way to node %q, in package %s"},
-	"key-unreleased":        {Conflict, "the key %s of slot %q has to be released for node %q first"},
-	"release-by-node":       {Denied, "only people can release keys, not a node"},
-	"nothing-to-release":    {NotFound, "no node other than %q has the key %s of slot %q, so nothing was released"},
-	"released-full":         {Full, "%s keys are already released for node %q, which is the maximum: let them arrive first"},
-	"restore-by-node":       {Denied, "only people can bring back keys that were removed, not a node"},
-	"not-removed":           {NotFound, "the key %s of slot %q was not removed on node %q, so nothing was done"},
-	"no-such-node":          {NotFound, "there is no node %q in this cluster, so it cannot take part in slot %q"},
-	"never-ready":           {Conflict, "%s {node|nodes} {takes|take} part in slot %q, so a key can never be on the %s that are required: lower that number, or let more nodes take part"},
-	"no-trust":              {NotFound, "node %q does not accept keys from node %q, so there is nothing to end"},
-
-	// Programs that have digests signed.
-	"signing-name":       {Conflict, "there is already a signing client %q: choose another name"},
-	"signing-credential": {Conflict, "the signing client %q already has this certificate or token: revoke it first, or use another certificate"},
-	"signing-past":       {Invalid, "%s is in the past: choose a later end"},
-	"signing-long":       {Invalid, "a signing client is valid for at most %s years"},
-	"signing-full":       {Full, "there are %s signing clients, which is the maximum: revoke one first"},
-	"signing-suspended":  {Conflict, "the signing client %q is suspended: resume it first"},
-	"signing-extended":   {Invalid, "the signing client %q cannot be extended, because its certificate may end earlier: add a new client"},
-	"signing-active":     {Conflict, "the signing client %q is not suspended"},
-	"signing-expired":    {Expired, "the signing client %q expired on %s: revoke it, and add a new one"},
-	"no-signing-client":  {NotFound, "there is no signing client %q in this slot: it may have been revoked already"},
-
-	"client-right-kind":     {Invalid, "only a PKCS#11 client can have the right %q"},
-	"client-right-create":   {Conflict, "slot %q does not allow new keys for the purposes of this client: leave out the right to create keys"},
-	"client-no-code":        {Invalid, "the signing client %q is not a PKCS#11 client, so it has no enrollment code"},
-	"client-code":           {Expired, "the enrollment code of the client %q was used, has expired or was replaced: a crypto officer can create a new one"},
-	"client-certificate":    {Invalid, "the certificate of a client cannot end on %s: check the clocks of the machine and the nodes"},
-	"client-renewals":       {Full, "the client %q has renewed its certificate %s times in one day, which is the maximum"},
-	"client-gone":           {Denied, "the PKCS#11 client %q was revoked"},
-	"client-replaced":       {Conflict, "the client %q no longer has this certificate: enroll again with a new code"},
-	"client-no-right":       {Denied, "the client %q has no right that allows %s"},
-	"client-no-use":         {Denied, "the client %q may not use keys with the purpose %q"},
-	"client-no-key":         {Denied, "the client %q may not use the key %s"},
-	"client-needs-approval": {Denied, "this needs approval under the policy %s, which the client %q cannot request: do it in the console"},
-
-	// Packages and receipts.
-	"package-exists":          {Conflict, "package %q is already recorded"},
-	"package-for-itself":      {Invalid, "package %q is for the node that created it, %q: name other nodes"},
-	"package-late":            {Expired, "package %q would expire before it is valid: check the clocks of the nodes"},
-	"no-package":              {NotFound, "no package %q is recorded"},
-	"package-of-others":       {Denied, "package %q is not for node %q"},
-	"package-answered":        {Conflict, "node %q has already signed a receipt for package %q"},
-	"receipt-by-node":         {Denied, "only people can bring receipts of other nodes, not a node"},
-	"package-of-another-slot": {Invalid, "package %q is of slot %q, not of %q"},
-	"receipt-known":           {Conflict, "node %q has already reported the receipt for package %q"},
-	"backup-elsewhere":        {Invalid, "a node restores keys from a backup to its own token only"},
-	"backup-by-node":          {Denied, "only people can restore keys from a backup, not a node"},
-	"backup-destroyed":        {Conflict, "the key %s of slot %q was destroyed on all nodes: to restore it, confirm that it should come back"},
-
-	// Escrow.
-	"no-master":             {NotFound, "there is no master escrow key %q"},
-	"no-active-master":      {Conflict, "there is no master escrow key yet, so the key would not be in escrow: a security officer can create one on the page \"Key escrow\""},
-	"master-lost":           {Conflict, "no node has the master escrow key %q of slot %q any more: restore it from a backup, or create another one"},
-	"master-exists":         {Conflict, "this key is already the master escrow key %q"},
-	"escrow-guarded":        {Conflict, "the key %q is already in escrow, and a policy protects that copy: remove the key from escrow, which needs approval, then add it again"},
-	"escrow-without-action": {Conflict, "the key %q is not taken into escrow, because no action for that is under way on node %q: try again"},
-	"escrow-masters-full":   {Full, "there are %s master escrow keys, which is the maximum: remove one first"},
-	"escrow-full":           {Full, "%s keys are in escrow, which is the maximum: remove some first"},
-	"escrow-no-master":      {Conflict, "slot %q has no master escrow key: create one there first"},
-	"escrow-slot-low":       {Conflict, "slot %q cannot be the default escrow slot: its security level is too low for keys of slot %q, which has level %s"},
-	"escrow-level":          {Conflict, "keys of slot %q (security level %s) cannot be in escrow: the master escrow key %q is on %s, whose token has a lower level (%s)"},
-	"escrow-changed":        {Conflict, "another master escrow key was chosen at the same moment: try again"},
-	"escrow-needs-it":       {Conflict, "{%[1]s key in escrow needs|%[1]s keys in escrow need} the master escrow key %[2]q: %[3]s. Without it nobody could recover {it|them}. Remove {it|them} from escrow first"},
-	"not-in-escrow":         {NotFound, "the key %q is not in escrow"},
-	"escrow-one-key":        {Invalid, "a recovery from escrow is for one key and one slot"},
-	"recovery-no-policy":    {Conflict, "nobody can recover a key from escrow alone: a security officer first has to set who approves it, on the page \"Policies\", for \"Recover key from escrow\""},
-	"recovery-few-people":   {Conflict, "{%[1]s other person|%[1]s other people} with the role %[2]s must approve this, but only %[3]s can: create an account, or have a security officer change the policy"},
-	"recovery-not-approved": {Denied, "this key was not approved for this slot and node"},
-
-	// Applications.
-	"no-app":           {NotFound, "there is no application %q"},
-	"apps-full":        {Full, "there are %s applications, which is the maximum: remove one first"},
-	"codes-again":      {Denied, "application %[1]q would get codes again, and only a security officer can decide that"},
-	"app-starts-after": {Conflict, "application %q starts after %q: change its start order first"},
-	"no-app-before":    {NotFound, "application %[2]q cannot start after %[1]q: there is no such application"},
-	"app-turn-taken":   {Conflict, "application %q is being restarted on node %q: wait until that has ended"},
-	"app-failed":       {Conflict, "the restart of application %q failed on node %q: restart it there first"},
-	"apps-in-a-circle": {Conflict, "application %q already starts after %q, so %q cannot start after it: neither would ever start"},
-
-	// Actions on HSMs, and the audit log.
-	"action-exists":       {Conflict, "an action with the id %q is already running"},
-	"actions-full":        {Full, "%s actions are running, which is the maximum: wait for some to end"},
-	"no-action":           {NotFound, "no action %q is running"},
-	"action-of-others":    {Denied, "the action %q was started by %s on node %q: only they can end it"},
-	"no-entry":            {NotFound, "the audit log does not have entry %s, or no longer"},
-	"trail-differs":       {Conflict, "node %q signed another audit log than the cluster's: they differ at entry %s or before"},
-	"trail-signed":        {Conflict, "node %q has already signed the audit log up to entry %s"},
-	"trail-signed-before": {Conflict, "node %q has signed with another identity than it has now: it signs again"},
-
-	// Notifications.
-	"notices-changed": {Conflict, "another node has changed the record of notifications"},
-	"notices-full":    {Full, "%s notifications are recorded, which is the maximum"},
-
-	// Backups.
-	"recovery-code-exists":    {Conflict, "this cluster already has a recovery code, created on %s: enter that one, or replace it"},
-	"recovery-code-changed":   {Changed, "somebody else has replaced the recovery code: reload the page"},
-	"recovery-owner-changed":  {Changed, "the owner of the cluster was replaced: enter the recovery code again"},
-	"share-of-old-card":       {Conflict, "%q has no registered smart card with their share of slot %q: register that card again, or ask a security officer for a new code"},
-	"cards-need-new-code":     {Conflict, "whether slot %q requires smart cards can change only together with its code"},
-	"custodian-cards-changed": {Changed, "the smart cards or shares of %q have changed in the meantime: try again"},
-	"custodian-cards-full":    {Full, "%q has %s smart cards, which is the maximum: remove one first"},
-	"share-cards-full":        {Full, "the share of slot %q has been on %s cards, which is the maximum: ask a security officer for a new code"},
-	"card-registered":         {Conflict, "the card %s is already registered for %q"},
-	"card-of-another":         {Conflict, "the card %s has the share of %q in slot %q: it can go to somebody else only by a hand-over, or once the slot has a new code"},
-	"card-is-a-copy":          {Conflict, "the card %s has the same share of slot %q as a card that %q still uses: get a new code for the slot first"},
-	"card-without-shares":     {Conflict, "the card %s has no share to hand over: remove it, and let its new holder register it"},
-	"card-has-holder":         {Conflict, "%q has a smart card already: choose somebody without one, or change the custodians of the slots instead"},
-	"card-two-shares":         {Conflict, "%q has a share of slot %q already, and would count as two people: choose somebody else"},
-	"card-for-backups":        {Invalid, "the card %s is registered for backups, too: name its new holder there"},
-	"cards-full":              {Full, "%s smart cards are registered, which is the maximum: remove one first"},
-	"no-card":                 {NotFound, "no smart card with the check value %s is registered"},
-	"card-in-use":             {Conflict, "the card of %s opens the keys in backups: choose other cards first"},
-	"card-twice":              {Invalid, "a card of %s was named twice"},
-	"card-second-share":       {Conflict, "%s has another card that opens the keys in backups, and would count as two people: give this card to somebody else, or choose the cards again first"},
-	"card-handed-over":        {Changed, "the card %s is now registered for %s: choose the cards again"},
-	"card-holders":            {Invalid, "at most %s people can have cards that open the keys in backups"},
-	"cards-of-few":            {Invalid, "%s people are needed, and %s have these cards: the cards of one person count as one"},
-	"cards-before-code":       {Conflict, "this cluster has no recovery code yet: create it first"},
-	"cards-changed":           {Changed, "somebody else has chosen other cards: reload the page"},
-	"cards-fewer":             {Invalid, "at least %s cards must stay necessary, as before: choosing other cards cannot weaken the protection"},
+// What is replicated of it since protocol 3 are its code and its values, and each reader words them. Before, it was the
+// sentence, so that none could be corrected without nodes coming to different audit trails.
+type refusal struct {
+	class Code
+	text  string
 }
+
+// refuse makes the Error for a code of refusals.
+func refuse(reason string, values ...any) *Error {
+	e := &Error{Code: refusals[reason].class, Reason: reason, recorded: sentenceBefore(reason, values)}
+	for i, v := range values {
+		text := fmt.Sprint(v)
+		switch v := v.(type) {
+		case phrase:
+			text = v.value
+		case Actor:
+			text = v.Name
+		}
+		if i > 0 {
+			e.Values += valueEnd
+		}
+		e.Values += strings.Map(printable, text)
+	}
+	e.Message = Sentence(reason, e.Values)
+	return e
+}
+
+// valueEnd is between the values of a refusal.
+const valueEnd = "\t"
+
+// printable keeps a value apart from the next one, and on its line.
+func printable(r rune) rune {
+	if r < ' ' || r == 0x7f {
+		return ' '
+	}
+	return r
+}
+
+// A phrase is a value that protocol 2 recorded in English.
+type phrase struct{ value, before string }
+
+func (p phrase) String() string { return p.before }
+
+// counted is a number that protocol 2 recorded with what is counted.
+func counted(n int, before string) phrase { return phrase{strconv.Itoa(n), before} }
+
+// Sentence says in words why something was refused: from the Reason and the Values of an Entry, an Approval or an Error. A
+// code of a later version is shown as it is, with its values.
+func Sentence(reason, values string) string {
+	r, known := refusals[reason]
+	if !known {
+		return strings.TrimSuffix(reason+": "+strings.ReplaceAll(values, valueEnd, ", "), ": ")
+	}
+	list := strings.Split(values, valueEnd)
+	if reason == approvedInVain && len(list) > 1 {
+		list = []string{list[0], Sentence(list[1], strings.Join(list[2:], valueEnd))}
+	}
+	return fill(r.text, list)
+}
+
+var forms = regexp.MustCompile(`\{([^|}]*)\|([^}]*)\}`)
+
+// fill puts values into a sentence.
+func fill(text string, values []string) string {
+	if !strings.Contains(text, "%") {
+		return text
+	}
+	if strings.Contains(text, "{") {
+		form := "$2"
+		if values[0] == "1" {
+			form = "$1"
+		}
+		text = forms.ReplaceAllString(text, form)
+	}
+	args := make([]any, len(values))
+	for i, v := range values {
+		args[i] = v
+	}
+	return fmt.Sprintf(text, args...)
+}
+
+// before is the sentence that protocol 2 records, to the last byte.
+func (e *Error) before() string {
+	if e.Reason == "" {
+		return e.Message
+	}
+	return e.recorded
+}
+
+func sentenceBefore(reason string, values []any) string {
+	text, other := recordedBefore[reason]
+	if !other {
+		text = refusals[reason].text
+	}
+	var words []string
+	for _, v := range values {
+		words = append(words, fmt.Sprint(v))
+	}
+	return fill(text, words)
+}
+
+// refused is the audit entry of what was refused.
+func (s *State) refused(e Entry, why *Error) Entry {
+	e.Result = Refused
+	if s.Protocol() < protocolReasons || why.Reason == "" {
+		e.Detail = why.before()
+		return e
+	}
+	e.Reason, e.Values = why.Reason, why.Values
+	return e
+}
+
+// approvedInVain is the code of what was approved and then refused. Its values are the id of the request, and the code and
+// the values of the refusal.
+const approvedInVain = "approved-in-vain"

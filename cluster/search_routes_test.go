@@ -28,37 +28,37 @@ type knownRoute struct {
 
 type replacement struct{ file, old, new string }
 
-var forgetsGuards = replacement{"former.go", "slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys", "slot.Seats, slot.Custody, slot.Former.Keys, slot.Partition = nil, nil, keys, Partition{}"}
+var forgetsGuards = replacement{"slots_removed.go", "slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys", "slot.Seats, slot.Custody, slot.Former.Keys, slot.Partition = nil, nil, keys, Partition{}"}
 
 var knownRoutes = []knownRoute{
 	{"memory of a removed slot", "generated,none,crypto", onLowerLevel, "take back", []replacement{
-		{"former.go", "s.Removed = with(s.Removed, slot.ID(), slot)", ""}}},
+		{"slots_removed.go", "s.Removed = with(s.Removed, slot.ID(), slot)", ""}}},
 	{"mode on take-back", "generated,none,crypto", knowsCode, "take back", []replacement{
-		{"intended.go", "return put.place(s, m)", "if c.Reclaims { put.Seat.Mode = Generated }; return put.place(s, m)"}}},
+		{"access_intended.go", "return put.place(s, m)", "if c.Reclaims { put.Seat.Mode = Generated }; return put.place(s, m)"}}},
 	{"level", "generated,seat.level,admin", onLowerLevel, "take back", []replacement{
-		{"former.go", "Level: seat.Level, Waited:", "Waited:"}}},
+		{"slots_removed.go", "Level: seat.Level, Waited:", "Waited:"}}},
 	{"uses", "generated,slot.partition,admin", outsideUses, "take back", []replacement{forgetsGuards}},
 	{"accounts", "generated,none,crypto+outsider", outsideAccounts, "take back", []replacement{forgetsGuards}},
 	{"origin in escrow", "generated,none,tester+tester2", knowsCode, "recover", []replacement{
-		{"origins.go", "case backupRestore, escrowRecover:", "case backupRestore:"},
-		{"intended.go", "origins = []Slot{{Label: e.Slot}}", ""}}},
+		{"keys_origins.go", "case backupRestore, escrowRecover:", "case backupRestore:"},
+		{"access_intended.go", "origins = []Slot{{Label: e.Slot}}", ""}}},
 	{"purpose by certificate", "generated,guide,crypto", clientSigns, "import certificate", []replacement{
-		{"intended.go", "certificateIssue, certificateImport, escrowRecover}", "certificateIssue, escrowRecover}"}}},
+		{"access_intended.go", "certificateIssue, certificateImport, escrowRecover}", "certificateIssue, escrowRecover}"}}},
 	{"rename", "generated,guide,crypto", clientSigns, "rename", []replacement{
-		{"intended.go", "after.names = append(slices.Clip(before.names), c.Renamed.Label, c.Renamed.ID)", ""}}},
+		{"access_intended.go", "after.names = append(slices.Clip(before.names), c.Renamed.Label, c.Renamed.ID)", ""}}},
 	{"recovery code", "generated,slot.set-mode,admin", hasRecoveryCode, "replace recovery code", []replacement{
-		{"widening.go", "{append([]string{slotSetMode}, wrapActs...), true}", "{wrapActs, true}"}}},
+		{"access_widening.go", "{append([]string{slotSetMode}, wrapActs...), true}", "{wrapActs, true}"}}},
 	{"approver creates the requester", "bare,guide,security", knowsCode, "create account", []replacement{
 		{"reach.go", " || s.makesRequester(cmd, m.Actor, p)", ""}}},
 	{"login certificate without roles", "generated,account.reset,security", actsAsAnother, "add login certificate", []replacement{
-		{"effects.go", "return []string{accountReset}", ""}}},
+		{"access_effects.go", "return []string{accountReset}", ""}}},
 	{"token that people bring", "bare,none,crypto", knowsCode, "take over", []replacement{
 		{"slots.go", "seat.Adopted = s.adopted(c.Slot, seat, old, m)", ""}}},
 	{"one token on two nodes", "known,none,crypto", opensUnattended, "take over", []replacement{withoutSharing}},
 	{"one token in two slots", "bare,signing.add,admin", clientSigns, "take over", []replacement{withoutSharing}},
 }
 
-var withoutSharing = replacement{"intended.go", "append(s.joining(slot, seat), s.sharing(slot, seat)...)", "s.joining(slot, seat)"}
+var withoutSharing = replacement{"access_intended.go", "append(s.joining(slot, seat), s.sharing(slot, seat)...)", "s.joining(slot, seat)"}
 
 // shortest returns the shortest sequence of this kind that a search has found.
 func (k knownRoute) shortest(s *search) route {

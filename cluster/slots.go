@@ -41,18 +41,18 @@ type Seat struct {
 	Generation int `json:"generation,omitempty"` // the generation of the shared code that the token has
 	Next       int `json:"next,omitempty"`       // the generation that it is getting, or may have got before the node stopped
 
-	Waits bool `json:"waits,omitempty" since:"3"` // no keys are copied to or from the token until it is admitted: see guards.go
+	Waits bool `json:"waits,omitempty" since:"3"` // no keys are copied to or from the token until it is admitted: see slots_guards.go
 
 	// Adopted marks a token in generated mode that somebody has brought, until a security officer accepts it. It counts as one whose code
 	// people have: they may have its SO PIN, or a session that is still open.
 	Adopted bool `json:"adopted,omitempty" since:"4"`
 
-	Level    int  `json:"level,omitempty" since:"3"`    // the security level, 1 to 3; 0 if none is set: see levels.go
+	Level    int  `json:"level,omitempty" since:"3"`    // the security level, 1 to 3; 0 if none is set: see slots_levels.go
 	Software bool `json:"software,omitempty" since:"3"` // the node reports that the keys are files, so Level is 1
 
 	NoDestroy bool `json:"no_destroy,omitempty" since:"4"` // the node reports that the module cannot destroy keys
 
-	From List[string] `json:"from,omitzero" since:"4"` // IDs of the slots whose keys the token had when it was added: see origins.go
+	From List[string] `json:"from,omitzero" since:"4"` // IDs of the slots whose keys the token had when it was added: see keys_origins.go
 }
 
 // CodeFacts is what a node tells of the authentication code of a seat: never the code, only what has
@@ -305,7 +305,7 @@ func (c *SetRotation) apply(s *State, m Meta) error {
 }
 
 // RemoveSeat takes the token of a node out of a slot, which ends with its last token. The token itself stays
-// as it is, and its guards are remembered: see former.go.
+// as it is, and its guards are remembered: see slots_removed.go.
 type RemoveSeat struct {
 	Slot   string `json:"slot"`
 	Node   string `json:"node"`

@@ -8,7 +8,7 @@ import (
 )
 
 // A token keeps its keys when it leaves a slot, so the slot remembers how they were guarded. A slot that loses its last token moves
-// to State.Removed. See origins.go for what happens when the token or its keys come back.
+// to State.Removed. See keys_origins.go for what happens when the token or its keys come back.
 
 // Former is what a slot remembers of tokens that have left it.
 type Former struct {

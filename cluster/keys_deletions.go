@@ -11,7 +11,7 @@ import (
 // node is destroyed on the others after a delay, unless somebody keeps it. The same holds for its certificates.
 //
 // The node where it was deleted has to prove that (node/inventory/marks.go), and says again after the delay that the key is gone. So
-// nothing follows from a token that was exchanged, restored or cannot be read, or from a node that is offline then (postponed.go).
+// nothing follows from a token that was exchanged, restored or cannot be read, or from a node that is offline then (keys_deletions_postponed.go).
 
 const (
 	minDeletions = 5                 // seconds
@@ -204,7 +204,7 @@ type FollowDeletion struct {
 	Key     string `json:"key"`               // fingerprint
 	Problem string `json:"problem,omitempty"` // why that is not certain any more: then the key stays on the others
 
-	Missed string `json:"missed,omitempty" since:"4"` // the node where it was deleted could not confirm that in time: see postponed.go
+	Missed string `json:"missed,omitempty" since:"4"` // the node where it was deleted could not confirm that in time: see keys_deletions_postponed.go
 }
 
 func (c *FollowDeletion) Kind() string { return keyFollow }

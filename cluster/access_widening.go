@@ -7,7 +7,7 @@ import (
 )
 
 // A command that widens access answers to the policies on what it widens, whichever command it is. It is applied to a copy of the
-// State, and who has access there is compared with who has it now. An act on an HSM is compared by its result (intended.go).
+// State, and who has access there is compared with who has it now. An act on an HSM is compared by its result (access_intended.go).
 
 // A guard says who decides about one way to reach keys.
 type guard struct {

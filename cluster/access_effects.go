@@ -2,8 +2,8 @@ package cluster
 
 import "slices"
 
-// What has the effect of another act answers to the policies on that one, too. Effects on who has access are computed (widening.go).
-// This file lists the others: what destroys keys, brings them back, changes codes or takes over accounts. around_test.go has the whole table.
+// What has the effect of another act answers to the policies on that one, too. Effects on who has access are computed (access_widening.go).
+// This file lists the others: what destroys keys, brings them back, changes codes or takes over accounts. access_policies_test.go has the whole table.
 
 const (
 	keysRestore     = "keys.restore"

@@ -6,7 +6,7 @@ import (
 )
 
 // Before protocol 4, a list said which commands widen access. It must stay as it is, so that older logs replay to the same audit
-// hashes and older members decide alike. Add nothing here: see widening.go.
+// hashes and older members decide alike. Add nothing here: see access_widening.go.
 
 // listedAccess returns the acts that cmd amounts to by that list.
 func (s *State) listedAccess(cmd Command, node string) (acts []string) {

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// Who has access to the keys of a slot, derived from the State. Pages show it, and authorization compares it (widening.go).
+// Who has access to the keys of a slot, derived from the State. Pages show it, and authorization compares it (access_widening.go).
 
 // grounds is everything besides a slot itself that access to its keys depends on. Grants are derived from nothing else, so only
 // what differs in it has to be compared.

@@ -3,7 +3,7 @@ package cluster
 import "time"
 
 // In protocol 3, one digest and one time cover the names, the public key object and the certificates of a key, and the last change
-// counts. Protocol 4 gives each its own version (entries.go).
+// counts. Protocol 4 gives each its own version (keys_entries.go).
 
 // stored notes when a report changed how a key is stored. A node that has followed another one says since when it is so there;
 // one that only begins to tell has changed nothing.
