@@ -62,7 +62,7 @@ func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
 	case r.Unlisted != "":
 		return words.Mark{Tone: Bad, Icon: "bad", Word: "Offline"}
 	case r.Good.IsZero():
-		return words.Mark{Tone: "mute", Icon: "wait", Word: "None yet"}
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "None yet"}
 	case ahead(r.Good, now):
 		return words.Mark{Tone: Warn, Icon: "warn", Word: "Wrong date"}
 	case b.tooOld(r, now):
@@ -70,7 +70,7 @@ func (b Backups) mark(r cluster.BackupRun, now time.Time) words.Mark {
 	case b.Coverage.Known && r.Opens != b.Opens:
 		return words.Mark{Tone: Warn, Icon: "warn", Word: "None usable"}
 	}
-	return words.Mark{Tone: "mute", Icon: "check", Word: "Stored"}
+	return words.Mark{Tone: words.Mute, Icon: "check", Word: "Stored"}
 }
 
 // Verdict is the backups of the cluster in one word.
@@ -79,13 +79,13 @@ func (b Backups) Verdict() words.Mark {
 	case b.Code == nil:
 		return words.Mark{Tone: Warn, Icon: "warn", Word: "No backups"}
 	case !c.Known:
-		return words.Mark{Tone: "mute", Icon: "wait", Word: "Not known"}
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not known"}
 	case !c.Complete:
 		return words.Mark{Tone: Warn, Icon: "warn", Word: "Incomplete"}
 	case !c.Elsewhere:
 		return words.Mark{Tone: Warn, Icon: "warn", Word: "On the nodes only"}
 	}
-	return words.Mark{Tone: "ok", Icon: "ok", Word: "Good"}
+	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Good"}
 }
 
 // Notes returns what the backups lack besides keys.

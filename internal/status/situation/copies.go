@@ -38,15 +38,15 @@ func (s SlotCopies) Mark() words.Mark {
 	case s.Incomplete > 0:
 		return words.Mark{Tone: Warn, Icon: "warn", Word: words.Plural(s.Incomplete, "key") + " incomplete"}
 	case s.Unknown > 0:
-		return words.Mark{Tone: "mute", Icon: "unknown", Word: "Not known"}
+		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not known"}
 	case s.Accepted > 0:
-		return words.Mark{Tone: "mute", Icon: "check", Word: "Gaps accepted"}
+		return words.Mark{Tone: words.Mute, Icon: "check", Word: "Gaps accepted"}
 	case s.Keys == 0:
-		return words.Mark{Tone: "mute", Icon: "none", Word: "No keys"}
+		return words.Mark{Tone: words.Mute, Icon: "none", Word: "No keys"}
 	case len(s.Absent) > 0:
-		return words.Mark{Tone: "mute", Icon: "info", Word: "Slot not on " + s.Absent.String()}
+		return words.Mark{Tone: words.Mute, Icon: "info", Word: "Slot not on " + s.Absent.String()}
 	}
-	return words.Mark{Tone: "ok", Icon: "ok", Word: "Complete"}
+	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Complete"}
 }
 
 // Copies returns all slots, those that lack the most keys first.

@@ -16,8 +16,8 @@ var (
 	failing   = words.Mark{Tone: Bad, Icon: "alert", Word: "faulty"}
 	troubled  = words.Mark{Tone: Warn, Icon: "warn", Word: "needs attention"}
 	outdated  = words.Mark{Tone: Warn, Icon: "warn", Word: "older version"}
-	unchecked = words.Mark{Tone: "mute", Icon: "unknown", Word: "not known"}
-	healthy   = words.Mark{Tone: "ok", Icon: "ok", Word: "healthy"}
+	unchecked = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "not known"}
+	healthy   = words.Mark{Tone: words.OK, Icon: "ok", Word: "healthy"}
 )
 
 // HealthMark is the state of one node. For several, NodeMarks is faster.

@@ -79,9 +79,9 @@ func (t Token) StoredCodeWorks() bool {
 func (t Token) Mark() words.Mark {
 	switch {
 	case !t.Online:
-		return words.Mark{Tone: "mute", Icon: "unknown", Word: "Unknown"}
+		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Unknown"}
 	case t.Active() && t.CodeRefused:
-		return words.Mark{Tone: "warn", Icon: "warn", Word: "Active until restart"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Active until restart"}
 	}
 	return words.SeatMark(t.State, t.Mode)
 }

@@ -12,17 +12,17 @@ import (
 func BackedUpMark(s catalog.Status) Mark {
 	switch s {
 	case catalog.Good:
-		return Mark{Tone: "ok", Icon: "ok", Word: "Backed up"}
+		return Mark{Tone: OK, Icon: "ok", Word: "Backed up"}
 	case catalog.Local:
-		return Mark{Tone: "warn", Icon: "warn", Word: "On the nodes only"}
+		return Mark{Tone: Warn, Icon: "warn", Word: "On the nodes only"}
 	case catalog.Outdated:
-		return Mark{Tone: "warn", Icon: "warn", Word: "Backup outdated"}
+		return Mark{Tone: Warn, Icon: "warn", Word: "Backup outdated"}
 	case catalog.Accepted:
-		return Mark{Tone: "mute", Icon: "check", Word: "Accepted"}
+		return Mark{Tone: Mute, Icon: "check", Word: "Accepted"}
 	case catalog.Unknown:
-		return Mark{Tone: "mute", Icon: "wait", Word: "Not known"}
+		return Mark{Tone: Mute, Icon: "wait", Word: "Not known"}
 	}
-	return Mark{Tone: "warn", Icon: "warn", Word: "In no backup"}
+	return Mark{Tone: Warn, Icon: "warn", Word: "In no backup"}
 }
 
 var backupAdvice = map[catalog.Cause]string{

@@ -6,11 +6,11 @@ import "github.com/keyferry/keyferry/cluster"
 func escrowMark(state cluster.EscrowVerdict) Mark {
 	switch state {
 	case cluster.EscrowVerified:
-		return Mark{"ok", "ok", "Verified"}
+		return Mark{OK, "ok", "Verified"}
 	case cluster.EscrowSelfVerified:
-		return Mark{"ok", "ok", "Verified by its own node"}
+		return Mark{OK, "ok", "Verified by its own node"}
 	case cluster.EscrowFailed:
-		return Mark{"bad", "bad", "Failed"}
+		return Mark{Bad, "bad", "Failed"}
 	}
-	return Mark{"warn", "wait", "Not verified"}
+	return Mark{Warn, "wait", "Not verified"}
 }

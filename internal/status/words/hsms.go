@@ -6,26 +6,26 @@ import "github.com/keyferry/keyferry/node/hsms"
 func hsmMark(h hsms.HSM) Mark {
 	switch {
 	case h.Offline:
-		return Mark{"mute", "unknown", "Node offline"}
+		return Mark{Mute, "unknown", "Node offline"}
 	case h.Disabled:
-		return Mark{"mute", "none", "Disabled"}
+		return Mark{Mute, "none", "Disabled"}
 	case !h.Up:
-		return Mark{"bad", "bad", "Not connected"}
+		return Mark{Bad, "bad", "Not connected"}
 	}
-	return Mark{"ok", "ok", "Connected"}
+	return Mark{OK, "ok", "Connected"}
 }
 
 // connectedMark is whether a token can be reached, and used.
 func connectedMark(h hsms.HSM, t hsms.Token) Mark {
 	switch {
 	case h.Offline:
-		return Mark{"mute", "unknown", "Unknown"}
+		return Mark{Mute, "unknown", "Unknown"}
 	case !t.Connected:
-		return Mark{"bad", "bad", "Not connected"}
+		return Mark{Bad, "bad", "Not connected"}
 	case t.Open:
-		return Mark{"ok", "ok", "Connected, active"}
+		return Mark{OK, "ok", "Connected, active"}
 	case t.Slot == "" && !t.Admin:
-		return Mark{"mute", "free", "Connected, not used"}
+		return Mark{Mute, "free", "Connected, not used"}
 	}
-	return Mark{"warn", "wait", "Connected, closed"}
+	return Mark{Warn, "wait", "Connected, closed"}
 }

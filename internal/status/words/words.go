@@ -13,9 +13,18 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A Mark is a state for the eye: a tone, an icon and a word, never the tone alone.
+// The tones of a Mark. Each is also a class in the style sheet.
+const (
+	OK   = "ok"
+	Warn = "warn"
+	Bad  = "bad"
+	Mute = "mute"
+	Info = "info"
+)
+
+// A Mark shows a state as a tone, an icon and a word, so that color is never the only sign.
 type Mark struct {
-	Tone string // ok, warn, bad or mute
+	Tone string
 	Icon string // name in the sprite
 	Word string
 }
@@ -23,9 +32,9 @@ type Mark struct {
 // toneIcon is the icon of a banner.
 func toneIcon(tone string) string {
 	switch tone {
-	case "ok", "warn":
+	case OK, Warn:
 		return tone
-	case "bad":
+	case Bad:
 		return "alert"
 	}
 	return "info"
@@ -35,13 +44,13 @@ func toneIcon(tone string) string {
 func SeatMark(state cluster.SeatState, mode string) Mark {
 	switch {
 	case state == cluster.Active:
-		return Mark{"ok", "ok", "Active"}
+		return Mark{OK, "ok", "Active"}
 	case state == cluster.Down && mode != cluster.Generated: // it waits for people
-		return Mark{"warn", "wait", "Closed"}
+		return Mark{Warn, "wait", "Closed"}
 	case state == cluster.Down:
-		return Mark{"bad", "bad", "Closed"}
+		return Mark{Bad, "bad", "Closed"}
 	}
-	return Mark{"bad", "bad", "Not working"}
+	return Mark{Bad, "bad", "Not working"}
 }
 
 // modeWord is who keeps the code of a slot.
@@ -104,27 +113,27 @@ func TravelWords(p cluster.SyncPolicy) string {
 func wayMark(s coverage.WayState) Mark {
 	switch s {
 	case coverage.WayDue:
-		return Mark{"ok", "ok", "Copied automatically"}
+		return Mark{OK, "ok", "Copied automatically"}
 	case coverage.WayGoing:
-		return Mark{"ok", "wait", "In progress"}
+		return Mark{OK, "wait", "In progress"}
 	case coverage.WayReleases:
-		return Mark{"warn", "wait", "Awaiting release"}
+		return Mark{Warn, "wait", "Awaiting release"}
 	case coverage.WayRemoved:
-		return Mark{"warn", "none", "Removed there"}
+		return Mark{Warn, "none", "Removed there"}
 	case coverage.WayDeleted:
-		return Mark{"mute", "none", "Deleted there, still on other nodes"}
+		return Mark{Mute, "none", "Deleted there, still on other nodes"}
 	case coverage.WayByHand:
-		return Mark{"mute", "package", "By package file"}
+		return Mark{Mute, "package", "By package file"}
 	case coverage.WayByDevice:
-		return Mark{"warn", "hsm", "Copied by the HSM"}
+		return Mark{Warn, "hsm", "Copied by the HSM"}
 	case coverage.WayWaits:
-		return Mark{"warn", "slots", "Waiting for the node"}
+		return Mark{Warn, "slots", "Waiting for the node"}
 	case keysync.WayOutside:
-		return Mark{"mute", "none", "Not participating"}
+		return Mark{Mute, "none", "Not participating"}
 	case "":
-		return Mark{"mute", "unknown", "Not known"}
+		return Mark{Mute, "unknown", "Not known"}
 	}
-	return Mark{"bad", "bad", "Cannot be copied"}
+	return Mark{Bad, "bad", "Cannot be copied"}
 }
 
 // RoleWord is the name of a role.
@@ -163,72 +172,72 @@ func RolesWords(roles []cluster.RoleGrant) []string {
 func PresenceMark(p coverage.Presence) Mark {
 	switch p {
 	case coverage.Present:
-		return Mark{"ok", "check", "Present"}
+		return Mark{OK, "check", "Present"}
 	case coverage.Incomplete:
-		return Mark{"bad", "warn", "Incomplete"}
+		return Mark{Bad, "warn", "Incomplete"}
 	case coverage.Missing:
-		return Mark{"bad", "missing", "Missing"}
+		return Mark{Bad, "missing", "Missing"}
 	case coverage.Differs:
-		return Mark{"bad", "warn", "Differs"}
+		return Mark{Bad, "warn", "Differs"}
 	case coverage.NotExtractable:
-		return Mark{"bad", "none", "Cannot be copied"}
+		return Mark{Bad, "none", "Cannot be copied"}
 	case coverage.SlotDown:
-		return Mark{"mute", "slots", "Slot closed"}
+		return Mark{Mute, "slots", "Slot closed"}
 	case coverage.Unknown:
-		return Mark{"mute", "unknown", "Unknown"}
+		return Mark{Mute, "unknown", "Unknown"}
 	case coverage.Removed:
-		return Mark{"bad", "minus", "Removed here"}
+		return Mark{Bad, "minus", "Removed here"}
 	case coverage.LeftOut:
-		return Mark{"mute", "none", "Left out"}
+		return Mark{Mute, "none", "Left out"}
 	}
-	return Mark{"mute", "unknown", string(p)}
+	return Mark{Mute, "unknown", string(p)}
 }
 
 // destroyedMark is whether a node has destroyed a key by order.
 func destroyedMark(d cluster.Destroyed) Mark {
 	switch {
 	case !d.Time.IsZero():
-		return Mark{"ok", "ok", "Destroyed"}
+		return Mark{OK, "ok", "Destroyed"}
 	case d.Problem != "":
-		return Mark{"bad", "bad", "Not destroyed"}
+		return Mark{Bad, "bad", "Not destroyed"}
 	}
-	return Mark{"warn", "warn", "Not yet"}
+	return Mark{Warn, "warn", "Not yet"}
 }
 
 // resultMark is how an act in the audit trail ended.
 func resultMark(result string) Mark {
 	switch result {
 	case cluster.Done:
-		return Mark{"ok", "ok", "Done"}
+		return Mark{OK, "ok", "Done"}
 	case cluster.Refused:
-		return Mark{"warn", "none", "Refused"}
+		return Mark{Warn, "none", "Refused"}
 	case cluster.Failed:
-		return Mark{"bad", "bad", "Failed"}
+		return Mark{Bad, "bad", "Failed"}
 	case cluster.Started:
-		return Mark{"mute", "wait", "In progress"}
+		return Mark{Mute, "wait", "In progress"}
 	}
-	return Mark{"mute", "unknown", result}
+	return Mark{Mute, "unknown", result}
 }
 
 // packageMark is how far a package has come.
 func packageMark(s coverage.PackageState) Mark {
 	switch s {
 	case coverage.PackageImported:
-		return Mark{"ok", "ok", "Imported"}
+		return Mark{OK, "ok", "Imported"}
 	case coverage.PackageWaiting:
-		return Mark{"warn", "wait", "Pending"}
+		return Mark{Warn, "wait", "Pending"}
 	case coverage.PackageFailed:
-		return Mark{"bad", "warn", "Partly imported"}
+		return Mark{Bad, "warn", "Partly imported"}
 	case coverage.PackageRefused:
-		return Mark{"bad", "bad", "Refused"}
+		return Mark{Bad, "bad", "Refused"}
 	case coverage.PackageExpired:
-		return Mark{"mute", "none", "Expired"}
+		return Mark{Mute, "none", "Expired"}
 	case coverage.PackageGone:
-		return Mark{"bad", "missing", "File missing"}
+		return Mark{Bad, "missing", "File missing"}
 	case coverage.PackageWithdrawn:
-		return Mark{"mute", "none", "Withdrawn"}
+		return Mark{Mute, "none", "Withdrawn"}
 	}
-	return Mark{"mute", "unknown", string(s)}
+	return Mark{Mute, "unknown", string(s)}
 }
 
 // wayWord is who carries a package.
@@ -242,11 +251,11 @@ func wayWord(auto bool) string {
 func jobMark(state string) Mark {
 	switch state {
 	case acts.JobRunning:
-		return Mark{"mute", "wait", "Running"}
+		return Mark{Mute, "wait", "Running"}
 	case acts.JobDone:
-		return Mark{"ok", "ok", "Done"}
+		return Mark{OK, "ok", "Done"}
 	}
-	return Mark{"bad", "bad", "Failed"}
+	return Mark{Bad, "bad", "Failed"}
 }
 
 func JobWord(kind string) string {
@@ -281,87 +290,87 @@ func jobNoun(kind string) string {
 func keyMark(r syncpkg.Result) Mark {
 	switch r {
 	case syncpkg.Imported:
-		return Mark{"ok", "ok", "Imported"}
+		return Mark{OK, "ok", "Imported"}
 	case syncpkg.AlreadyThere:
-		return Mark{"mute", "check", "Already there"}
+		return Mark{Mute, "check", "Already there"}
 	case syncpkg.Conflict:
-		return Mark{"warn", "warn", "Conflict"}
+		return Mark{Warn, "warn", "Conflict"}
 	}
-	return Mark{"bad", "bad", "Failed"}
+	return Mark{Bad, "bad", "Failed"}
 }
 
 // previewMark is what would become of a key of a package.
 func previewMark(action string) Mark {
 	switch action {
 	case keysync.ActionImport:
-		return Mark{"ok", "plus", "Import"}
+		return Mark{OK, "plus", "Import"}
 	case keysync.ActionSkip:
-		return Mark{"mute", "check", "Already there"}
+		return Mark{Mute, "check", "Already there"}
 	case keysync.ActionRefuse:
-		return Mark{"warn", "warn", "Refused"}
+		return Mark{Warn, "warn", "Refused"}
 	}
-	return Mark{"warn", "warn", "Conflict"}
+	return Mark{Warn, "warn", "Conflict"}
 }
 
 // tokenMark is what a token is used for.
 func tokenMark(t modules.TokenView) Mark {
 	switch {
 	case t.Use == modules.UseSlot && !t.LoggedIn && !t.CodeLocked && !t.CodeFinalTry:
-		return Mark{"warn", "wait", "Closed"}
+		return Mark{Warn, "wait", "Closed"}
 	case t.Problem != "":
-		return Mark{"bad", "alert", "Needs attention"}
+		return Mark{Bad, "alert", "Needs attention"}
 	case t.Use == modules.UseFree:
-		return Mark{"mute", "free", "Free"}
+		return Mark{Mute, "free", "Free"}
 	case t.LoggedIn:
-		return Mark{"ok", "ok", "Open"}
+		return Mark{OK, "ok", "Open"}
 	case t.Use == modules.UseNone:
-		return Mark{"mute", "free", "Not used"}
+		return Mark{Mute, "free", "Not used"}
 	}
-	return Mark{"warn", "wait", "Closed"}
+	return Mark{Warn, "wait", "Closed"}
 }
 
 // CertificateMark is how the certificate of an owner or a node stands.
 func CertificateMark(s node.CertState) Mark {
 	switch s {
 	case node.CertValid:
-		return Mark{"ok", "ok", "Valid"}
+		return Mark{OK, "ok", "Valid"}
 	case node.CertExpiring:
-		return Mark{"warn", "wait", "Expires soon"}
+		return Mark{Warn, "wait", "Expires soon"}
 	case node.CertExpired:
-		return Mark{"bad", "bad", "Expired"}
+		return Mark{Bad, "bad", "Expired"}
 	case node.CertNotYet:
-		return Mark{"bad", "wait", "Not valid yet"}
+		return Mark{Bad, "wait", "Not valid yet"}
 	case node.CertForeign:
-		return Mark{"bad", "alert", "From another owner"}
+		return Mark{Bad, "alert", "From another owner"}
 	}
-	return Mark{"bad", "unknown", "None"}
+	return Mark{Bad, "unknown", "None"}
 }
 
 func RestartMark(ok bool) Mark {
 	if ok {
-		return Mark{"ok", "ok", "Restarted"}
+		return Mark{OK, "ok", "Restarted"}
 	}
-	return Mark{"bad", "bad", "Not restarted"}
+	return Mark{Bad, "bad", "Not restarted"}
 }
 
 func AbilityMark(ok bool) Mark {
 	if ok {
-		return Mark{"ok", "check", "Yes"}
+		return Mark{OK, "check", "Yes"}
 	}
-	return Mark{"mute", "missing", "No"}
+	return Mark{Mute, "missing", "No"}
 }
 
 // MemberMark is how far a node has come in joining, and whether it answers.
 func MemberMark(n cluster.Node, seen acts.Seen) Mark {
 	switch {
 	case n.Status == cluster.Initializing:
-		return Mark{"warn", "wait", "Initializing"}
+		return Mark{Warn, "wait", "Initializing"}
 	case n.Status == cluster.Connecting:
-		return Mark{"warn", "wait", "Connecting"}
+		return Mark{Warn, "wait", "Connecting"}
 	case !seen.Answers:
-		return Mark{"bad", "bad", "Offline"}
+		return Mark{Bad, "bad", "Offline"}
 	}
-	return Mark{"ok", "ok", "Online"}
+	return Mark{OK, "ok", "Online"}
 }
 
 // deliveryWord is how an application gets the codes of its slots.
@@ -393,7 +402,7 @@ func restartWord(r cluster.Restart) string {
 // deletionMark is what becomes of a key that a program has deleted on one node.
 func deletionMark(d coverage.Deletion) Mark {
 	if d.Undecided() {
-		return Mark{"bad", "bad", "Awaiting your decision"}
+		return Mark{Bad, "bad", "Awaiting your decision"}
 	}
-	return Mark{"warn", "wait", "Other nodes will follow"}
+	return Mark{Warn, "wait", "Other nodes will follow"}
 }
