@@ -10,10 +10,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // What files are asked for, as PEM labels it (RFC 7468).
@@ -32,24 +30,7 @@ var ErrPKCS12 = errors.New("this is a PKCS #12 file, which contains a private ke
 
 // Text is a text file in UTF-8 with line feeds, without a byte-order mark. Editors on Windows add one, or write UTF-16,
 // which is told by the mark or by the zero byte in its first character.
-func Text(b []byte) ([]byte, error) {
-	fallback := transform.Transformer(transform.Nop)
-	if len(b) > 1 && (b[0] == 0) != (b[1] == 0) {
-		order := unicode.LittleEndian
-		if b[0] == 0 {
-			order = unicode.BigEndian
-		}
-		fallback = unicode.UTF16(order, unicode.IgnoreBOM).NewDecoder()
-	}
-	text, _, err := transform.Bytes(unicode.BOMOverride(fallback), b)
-	if err != nil {
-		return nil, err
-	}
-	if !bytes.Equal(text, b) && bytes.ContainsRune(text, utf8.RuneError) {
-		return nil, errors.New("the file is cut off, or its text is in two encodings: save it again as UTF-8")
-	}
-	return bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n")), nil
-}
+func Text(b []byte) ([]byte, error) { return files.Text(b) }
 
 // Certificates reads the certificates in a file as people save it: PEM with text around it, DER or PKCS #7, of one or
 // several. Each stands before its issuer. A file with a private key is refused, so that nobody gets used to sending one.

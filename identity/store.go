@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // maxFile bounds a file with certificates or a request: a chain of two has 3 KiB.
@@ -107,7 +109,7 @@ func (s *Store) Request(serial string) (*x509.CertificateRequest, error) {
 
 // PutRequest keeps a request, under the serial number that it names.
 func (s *Store) PutRequest(r *x509.CertificateRequest) error {
-	return writeFile(s.RequestPath(r.Subject.SerialNumber), EncodeRequest(r))
+	return files.Write(s.RequestPath(r.Subject.SerialNumber), EncodeRequest(r), 0o644)
 }
 
 // EncodeRequest is a request in PEM.
@@ -190,32 +192,5 @@ func EncodeCertificates(chain ...*x509.Certificate) []byte {
 
 // WriteCertificates writes a PEM file, whole or not at all.
 func WriteCertificates(path string, chain ...*x509.Certificate) error {
-	return writeFile(path, EncodeCertificates(chain...))
-}
-
-func writeFile(path string, b []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	defer f.Close()
-	if err := f.Chmod(0o644); err != nil {
-		return err
-	}
-	if _, err := f.Write(b); err != nil {
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	d, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
+	return files.Write(path, EncodeCertificates(chain...), 0o644)
 }

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/spf13/cobra"
 )
 
@@ -110,13 +111,10 @@ func printReport(out io.Writer, r agent.Report, signed string) error {
 // some lists the first items, and counts the rest.
 func some[T ~string](items []T, limit int) string {
 	var names []string
-	for _, item := range items[:min(limit, len(items))] {
+	for _, item := range items {
 		names = append(names, printable(string(item)))
 	}
-	if len(items) > limit {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(items)-limit)
-	}
-	return strings.Join(names, ", ")
+	return text.Some(names, limit)
 }
 
 // printable keeps labels, which other programs choose, from controlling the terminal.

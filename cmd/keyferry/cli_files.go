@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
-	"path/filepath"
 
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // saveFile writes the file of an operation to path, completely or not at all.
@@ -32,24 +33,10 @@ func copyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File],
 
 // writeWhole writes a file and checks it, if there is a check, before it has its name.
 func writeWhole(file string, write func(io.Writer) error, check func(io.Reader) error) error {
-	tmp, err := os.CreateTemp(filepath.Dir(file), ".keyferry-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name())
-	if err = write(tmp); err == nil {
-		err = tmp.Sync() // or a crash could leave a part of the file under its name
-	}
-	if err == nil && check != nil {
-		if _, err = tmp.Seek(0, io.SeekStart); err == nil {
-			err = check(tmp)
+	return files.Replace(file, func(f *os.File) error {
+		if err := write(f); err != nil || check == nil {
+			return err
 		}
-	}
-	if cerr := tmp.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), file)
+		return check(io.NewSectionReader(f, 0, math.MaxInt64))
+	})
 }

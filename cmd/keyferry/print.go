@@ -7,6 +7,8 @@ import (
 	"text/tabwriter"
 	"time"
 	"unicode"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // print writes data as the -o flag says: as JSON, or by table, which writes rows of cells.
@@ -75,9 +77,4 @@ func orDash(s string) string {
 }
 
 // count says how many there are of something.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+func count(n int, noun string) string { return text.Plural(n, noun) }

@@ -173,6 +173,8 @@ var writing = map[string]string{
 	"node/backups nameless":  "backup made; a backup that was brought is in a file without a name",
 	"node/backups storeFile": "backup stored",
 
+	"internal/sys/files Replace": "for its callers",
+
 	"node/store WriteFile": "of the next four, whole or not at all",
 	"node/nodekey Open":    "the first start of all: the next one makes the key again",
 	"node/nodekey Protect": "TestKilledWhileChangingCodes",
@@ -189,8 +191,7 @@ var writing = map[string]string{
 	"internal/sys/unixsock createSocket":    "a name; the next start makes it anew",
 	"internal/api/apiserver inspectPackage": "a copy that is deleted at once",
 
-	"identity writeFile":         "files that people carry: whole or not at all, and the command says so",
-	"identity PutRequest":        "as above",
+	"identity PutRequest": "files that people carry: whole or not at all, and the command says so",
 	"identity WriteCertificates": "as above",
 	"cmd/keyferry writeWhole":    "as above",
 	"cmd/keyferry createToken":   "as above",
@@ -213,7 +214,7 @@ var writing = map[string]string{
 
 // TestEveryWriteIsKnown finds functions that write files and are not in the list: they may need a row in the table.
 func TestEveryWriteIsKnown(t *testing.T) {
-	calls := regexp.MustCompile(`^(os\.(WriteFile|Create|CreateTemp|OpenFile|Rename|Link|Symlink|Truncate)|unix\.Rename.*|bbolt\.Open|raftboltdb\.New|.*\bdb\.(Update|Batch)|(store\.)?[wW]riteFile)$`)
+	calls := regexp.MustCompile(`^(os\.(WriteFile|Create|CreateTemp|OpenFile|Rename|Link|Symlink|Truncate)|unix\.Rename.*|bbolt\.Open|raftboltdb\.New|.*\bdb\.(Update|Batch)|(store\.)?[wW]riteFile|files\.(Write|Replace))$`)
 	found := map[string]bool{}
 	for _, dir := range slices.Sorted(maps.Keys(house)) {
 		if dir == "bench" || dir == "internal/dev/pivcard" || strings.HasSuffix(dir, "test") {

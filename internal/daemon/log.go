@@ -3,7 +3,8 @@ package daemon
 import (
 	"io"
 	"log/slog"
-	"strings"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // newLogger returns a text logger that truncates long values.
@@ -20,7 +21,7 @@ func truncateAttr(_ []string, a slog.Attr) slog.Attr {
 		return a
 	}
 	if s := a.Value.String(); len(s) > maxLogValue {
-		a.Value = slog.StringValue(strings.ToValidUTF8(s[:maxLogValue], "") + "...")
+		a.Value = slog.StringValue(text.Clip(s, maxLogValue, "..."))
 	}
 	return a
 }

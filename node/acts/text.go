@@ -3,17 +3,12 @@ package acts
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
-	"strings"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // Plural is a number of things, in words.
-func Plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+func Plural(n int, noun string) string { return text.Plural(n, noun) }
 
 // DigestHex is the SHA-256 of b.
 func DigestHex(b []byte) string {
@@ -32,9 +27,5 @@ func Short(fp string) string {
 // Clipped is enough of a text to recognize it.
 func Clipped(s string) string { return Clip(s, 60) }
 
-func Clip(s string, most int) string {
-	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "..."
-	}
-	return s
-}
+// Clip cuts s after limit bytes, and then appends three dots.
+func Clip(s string, limit int) string { return text.Clip(s, limit, "...") }

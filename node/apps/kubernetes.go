@@ -1,7 +1,6 @@
 package apps
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,11 +8,12 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
 
@@ -70,16 +70,16 @@ func (a *Apps) workload(target string) (*workload, error) {
 		return nil, fmt.Errorf("the configuration of node %s has no [[kubernetes]] %q", a.h.Name(), name)
 	}
 	cfg := list[i]
-	token, err := os.ReadFile(cfg.TokenFile)
+	token, err := files.ReadSecretLine(cfg.TokenFile, files.AllowPublic)
 	if err != nil {
 		return nil, fmt.Errorf("the token for Kubernetes %s: %w", name, err)
 	}
-	client, err := httpclient.Client(cfg.CAFile)
+	client, err := httpclient.Client(cfg.CAFile, identity.Authorities)
 	if err != nil {
 		return nil, err
 	}
 	path := "/apis/apps/v1/namespaces/" + url.PathEscape(parts[0]) + "/" + parts[1] + "s/" + url.PathEscape(parts[2])
-	return &workload{client: client, url: strings.TrimRight(cfg.Server, "/") + path, token: string(bytes.TrimSpace(token)), kind: parts[1]}, nil
+	return &workload{client: client, url: strings.TrimRight(cfg.Server, "/") + path, token: token, kind: parts[1]}, nil
 }
 
 // restart changes the annotation that kubectl changes. Its value is new, so the pods are too.

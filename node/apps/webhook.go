@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -45,7 +46,7 @@ func (a *Apps) callWebhook(ctx context.Context, app cluster.App, reason string) 
 	if err != nil {
 		return err
 	}
-	client, err := httpclient.Client(cfg.CAFile)
+	client, err := httpclient.Client(cfg.CAFile, identity.Authorities)
 	if err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)
 	}

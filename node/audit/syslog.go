@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"golang.org/x/sys/unix"
 )
@@ -109,7 +110,7 @@ func (y *Syslog) Send(ctx context.Context) {
 	if y.queue == nil {
 		return
 	}
-	pause := y.retry
+	backoff := retry.Backoff{First: y.retry, Most: maxRetry}
 	for ctx.Err() == nil {
 		if n, _ := y.queue.waiting(); n == 0 {
 			select {
@@ -125,14 +126,11 @@ func (y *Syslog) Send(ctx context.Context) {
 		}
 		y.failed(err)
 		if y.sent.Load() > before {
-			pause = y.retry
+			backoff.Reset()
 		}
+		pause := backoff.Next()
 		y.h.Log.Warn("the syslog sink does not take audit entries; they are kept", "address", y.cfg.Address, "error", err, "next", pause)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
-		pause = min(2*pause, maxRetry)
+		_ = retry.Sleep(ctx, pause) // the loop tests ctx
 	}
 }
 

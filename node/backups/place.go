@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/internal/sys/acl"
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // A Place is a destination for backups. A backup counts once it was read again from there, byte by byte. Nothing that is there is
@@ -101,28 +100,13 @@ func (d inDirectory) Open(_ context.Context, name string) (io.ReadCloser, error)
 
 func (d inDirectory) String() string { return d.Path }
 
-// secretFile reads a file that nobody but the daemon may read.
+// secretFile reads the file that a setting names.
 func secretFile(setting, path string) ([]byte, error) {
-	f, err := os.Open(path)
+	b, err := files.ReadSecret(path, files.RefusePublic)
 	if err != nil {
-		return nil, unreadable(setting, err)
+		return nil, explain(nil, "%s: %v", setting, err)
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if info.IsDir() {
-		return nil, fmt.Errorf("%s is a directory: set %s to a file", path, setting)
-	}
-	if !acl.Private(f, info.Mode()) {
-		return nil, fmt.Errorf("other users can read %s: give it to the user of the daemon, and run \"chmod 600 %[1]s\"", path)
-	}
-	b, err := io.ReadAll(io.LimitReader(f, 64<<10))
-	if err == nil && len(b) == 0 {
-		err = fmt.Errorf("%s is empty: check %s", path, setting)
-	}
-	return b, err
+	return b, nil
 }
 
 // An entry is a file in the listing of a destination.

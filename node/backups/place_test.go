@@ -243,8 +243,8 @@ func TestPlaces(t *testing.T) {
 				t.Errorf("after all that: %v", err)
 			}
 			for _, file := range []string{s.CredentialsFile, s.KeyFile} {
-				if file != "" && os.Chmod(file, 0o640) == nil {
-					if err := put("node8"); err == nil || !strings.Contains(err.Error(), "chmod 600") {
+				if file != "" && os.Chmod(file, 0o644) == nil {
+					if err := put("node8"); err == nil || !strings.Contains(err.Error(), "all users have access") {
 						t.Errorf("with a secret that others can read: %v", err)
 					}
 				}

@@ -1,10 +1,9 @@
 package coverage
 
 import (
-	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 func Day(t time.Time) string {
@@ -15,9 +14,4 @@ func Day(t time.Time) string {
 }
 
 // someNodes names a few nodes, or says how many there are.
-func someNodes(nodes []string) string {
-	if len(nodes) > 4 {
-		return acts.Plural(len(nodes), "node")
-	}
-	return strings.Join(nodes, ", ")
-}
+func someNodes(nodes []string) string { return text.ListOrCount(nodes, 4, "node") }

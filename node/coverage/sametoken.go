@@ -6,9 +6,9 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -221,9 +221,4 @@ func SeeWord(nodes []string, one, several string) string {
 }
 
 // ListOf names nodes in a sentence.
-func ListOf(nodes []string) string {
-	if n := len(nodes); n > 1 {
-		return strings.Join(nodes[:n-1], ", ") + " and " + nodes[n-1]
-	}
-	return strings.Join(nodes, "")
-}
+func ListOf(nodes []string) string { return text.And(nodes) }

@@ -35,22 +35,21 @@ type listed struct {
 // Verify checks the copies that this node can open and that no other node has verified, and tells the cluster.
 func (e *Escrow) Verify(ctx context.Context) {
 	tried := map[string]time.Time{} // by digest: when a copy did not pass
-	backoff := verifyRetry
+	backoff := retry.Backoff{First: verifyRetry, Most: verifyMost}
 	for {
 		s, changed := e.h.Cluster.Watch()
 		pause := verifyPause
 		if due := e.due(s, tried); len(due) > 0 {
 			err := e.report(ctx, s, due, tried)
 			if err == nil {
-				backoff = verifyRetry
+				backoff.Reset()
 				continue
 			}
-			if backoff == verifyRetry && ctx.Err() == nil {
+			if pause = backoff.Next(); pause == verifyRetry && ctx.Err() == nil {
 				e.h.Log.Warn("copies in escrow cannot be verified now", "error", err)
 			}
-			pause, backoff = backoff, min(2*backoff, verifyMost)
 		} else {
-			backoff = verifyRetry
+			backoff.Reset()
 		}
 		if retry.Sleep(ctx, pause) != nil {
 			return

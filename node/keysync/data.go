@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -154,7 +155,7 @@ func holders(nodes []string) string {
 	case len(nodes) > 4:
 		return acts.Plural(len(nodes), "node") + " have"
 	}
-	return strings.Join(nodes[:len(nodes)-1], ", ") + " and " + nodes[len(nodes)-1] + " have"
+	return text.And(nodes) + " have"
 }
 
 // dataObjects are the data objects of a slot where its policy has them travel, by name.

@@ -6,32 +6,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // TempPattern names files that are being written.
-const TempPattern = ".new-*"
+const TempPattern = files.TempPattern
 
 // WriteFile writes a file whole and durably, or not at all.
-func WriteFile(path string, b []byte) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), TempPattern) // created with mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name()) // gone already when all went well
-	if _, err = tmp.Write(b); err == nil {
-		err = tmp.Sync()
-	}
-	if cerr := tmp.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(tmp.Name(), path)
-	}
-	if err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
-}
+func WriteFile(path string, b []byte) error { return files.Write(path, b, 0o600) }
 
 // WipeFile overwrites a file once and removes it. File systems and disks may keep older copies of its
 // blocks all the same.
@@ -61,11 +44,4 @@ func WipeFile(path string) error {
 }
 
 // SyncDir makes a rename in dir durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
-}
+func SyncDir(dir string) error { return files.SyncDir(dir) }

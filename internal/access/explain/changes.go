@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // An Outlook says who would gain access if a request for approval were carried out now.
@@ -114,14 +115,14 @@ func whichKeys(s *cluster.State, slots []string, key, from string) string {
 	for label := range s.Slots {
 		all = all && slices.Contains(slots, label)
 	}
-	where := "slot " + and(slots)
+	where := "slot " + text.And(slots)
 	switch {
 	case all:
 		where = "all slots"
 	case later:
-		where = and(append(slots, "new slots"))
+		where = text.And(append(slots, "new slots"))
 	case len(slots) > 1:
-		where = "slots " + and(slots)
+		where = "slots " + text.And(slots)
 	}
 	switch {
 	case key != "" && from != "":

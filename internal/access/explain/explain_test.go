@@ -72,8 +72,8 @@ func addEscrow(s *cluster.State) {
 	s.Escrow = cluster.Escrow{Masters: map[string]cluster.MasterKey{"bb22": {Slot: "vault", Label: "master"}}, Keys: map[string]cluster.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}}}
 }
 
-// text has one line for each Line, which begins with the title of its section.
-func text(sections []Section, more ...string) string {
+// render has one line for each Line, which begins with the title of its section.
+func render(sections []Section, more ...string) string {
 	for _, s := range sections {
 		for _, l := range s.Lines {
 			more = append(more, s.Title+" | "+l.Who+" | "+l.How+" | "+l.Before)
@@ -83,7 +83,7 @@ func text(sections []Section, more ...string) string {
 	return strings.Join(more, "\n")
 }
 
-func (a Answer) text() string { return text(a.Sections, append(a.Unknown, a.Summary, a.Warning)...) }
+func (a Answer) text() string { return render(a.Sections, append(a.Unknown, a.Summary, a.Warning)...) }
 
 // says checks that a text has each part, and not those that begin with "!".
 func says(t *testing.T, text string, parts ...string) {
@@ -269,7 +269,7 @@ func TestRequest(t *testing.T) {
 			s.Policies["certificate.issue"] = cluster.Policy{Act: "certificate.issue", Needs: 1, Role: cluster.SecurityOfficer}
 			a := request(t, "ca", c.cmd)
 			o := Request(s, a)
-			says(t, text(o.Sections, o.Summary), c.want...)
+			says(t, render(o.Sections, o.Summary), c.want...)
 
 			edit(s.Nodes, "node2", func(n *cluster.Node) { n.Protocol = 3 })
 			o = Request(s, a)
@@ -298,7 +298,7 @@ func TestRemovedSlot(t *testing.T) {
 	says(t, m.Key("ca", root).text(), "node9 (token 09)", "!ca-node1")
 
 	o := Request(s, request(t, "", &cluster.ForgetSlot{Slot: "old"}))
-	says(t, text(o.Sections, o.Summary), "Uses: new CA keys. Accounts: carl.", "node9 | It was in manual mode, with security level 3.", "the purpose of root | The purpose was CA.", "!Nobody is added")
+	says(t, render(o.Sections, o.Summary), "Uses: new CA keys. Accounts: carl.", "node9 | It was in manual mode, with security level 3.", "the purpose of root | The purpose was CA.", "!Nobody is added")
 }
 
 // A recovery into a slot with other limits lists what they add, and the role holders whom only the list of accounts keeps out.
@@ -320,7 +320,7 @@ func TestRecoveryUnderOtherLimits(t *testing.T) {
 
 	s.Keys["vault"] = keys
 	limit("vault", cluster.UseNewCA, cluster.UseNewOther)
-	says(t, text(Request(s, a).Sections), "once the slot admits them: vera |", "Additional uses: other new keys |", "!refuses other uses")
+	says(t, render(Request(s, a).Sections), "once the slot admits them: vera |", "Additional uses: other new keys |", "!refuses other uses")
 }
 
 func TestKeepsCodes(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // What an action does to the guards of keys that a comparison of grants does not show.
@@ -59,9 +60,9 @@ func partition(p cluster.Partition) string {
 	}
 	accounts := "all"
 	if p.Accounts == cluster.SelectedAccounts || p.Accounts == cluster.NoAccounts {
-		accounts = cmp.Or(and(p.Selected), "none")
+		accounts = cmp.Or(text.And(p.Selected), "none")
 	}
-	return "Uses: " + cmp.Or(and(uses), "none") + ". Accounts: " + accounts + "."
+	return "Uses: " + cmp.Or(text.And(uses), "none") + ". Accounts: " + accounts + "."
 }
 
 // TakesOver says that a slot gets the uses and accounts of the slot that keys come from; empty if it does not.
@@ -85,7 +86,7 @@ func KeepsCodes(before, after cluster.App) string {
 	if len(slots) == 0 {
 		return ""
 	}
-	which, label := "slots "+and(slots), "SLOT"
+	which, label := "slots "+text.And(slots), "SLOT"
 	if len(slots) == 1 {
 		which, label = "slot "+slots[0], slots[0]
 	}

@@ -5,9 +5,10 @@ package explain
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // A Section is some lines under one heading.
@@ -92,21 +93,7 @@ func (s *sheet) written(notes map[heading]string) []Section {
 // some lists a few names, and counts more. Without a noun it lists all.
 func some(names []string, noun string) string {
 	if noun != "" && len(names) > mostNames {
-		return fmt.Sprintf("%d %ss", len(names), noun)
+		return text.Plural(len(names), noun)
 	}
-	return and(names)
-}
-
-func and(names []string) string {
-	if n := len(names); n > 1 {
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-	return strings.Join(names, "")
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return text.And(names)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/access"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // wording is what the sentence for a grant depends on besides the grant.
@@ -100,7 +101,7 @@ func clientRights(rights []string) string {
 			can = append(can, words)
 		}
 	}
-	return and(can)
+	return text.And(can)
 }
 
 var rightWords = map[string]string{
@@ -110,7 +111,7 @@ var rightWords = map[string]string{
 
 // apiToken describes an API token like an account with its role.
 func (w wording) apiToken(g access.Grant) (phrase, []string) {
-	names := []string{fmt.Sprintf("%s (of %s, until %s)", g.Name, and(g.Members), g.Until.UTC().Format(time.DateOnly))}
+	names := []string{fmt.Sprintf("%s (of %s, until %s)", g.Name, text.And(g.Members), g.Until.UTC().Format(time.DateOnly))}
 	if g.Way == access.APIOfficer {
 		return phrase{who: "With an API token, as security officer: %s", noun: "token",
 			how: "Can give access by changing roles, codes or nodes. The easiest way needs " + approvals(g.Approvals) + "."}, names
@@ -220,7 +221,7 @@ func approvals(n int) string {
 	if n == 0 {
 		return "no approval"
 	}
-	return plural(n, "approval")
+	return text.Plural(n, "approval")
 }
 
 func nodes(names []string) string {

@@ -3,10 +3,10 @@ package keylist
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/internal/sys/text"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -111,9 +111,4 @@ func notes(k *coverage.KeyCoverage) (list []string) {
 	return list
 }
 
-func few(nodes []string) string {
-	if len(nodes) > 3 {
-		return words.Plural(len(nodes), "node")
-	}
-	return strings.Join(nodes, ", ")
-}
+func few(nodes []string) string { return text.ListOrCount(nodes, 3, "node") }

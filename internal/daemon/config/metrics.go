@@ -3,11 +3,9 @@ package config
 import (
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
-	"strings"
 
-	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // Metrics is where a Prometheus may ask. The answers name nodes and slots, so they leave this machine only by TLS
@@ -41,14 +39,10 @@ func (c *Metrics) Local() bool {
 
 // Token is read at each request, so that it can be replaced without a restart, and a wrong one keeps no node from starting.
 func (c *Metrics) Token() (string, error) {
-	b, err := os.ReadFile(c.TokenFile)
-	if err == nil {
-		b, err = identity.Text(b)
-	}
+	token, err := files.ReadSecretLine(c.TokenFile, files.AllowPublic)
 	if err != nil {
 		return "", fmt.Errorf("metrics.token_file: %w", err)
 	}
-	token := strings.TrimSpace(string(b))
 	if len(token) < minToken {
 		return "", fmt.Errorf("metrics.token_file: the token in %s has %d characters; it needs at least %d", c.TokenFile, len(token), minToken)
 	}

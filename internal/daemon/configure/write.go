@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/keyferry/keyferry/internal/daemon/systemd"
-	"github.com/keyferry/keyferry/node/store"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"golang.org/x/sys/unix"
 )
 
@@ -28,19 +28,13 @@ func writeFile(path string, text []byte, mode fs.FileMode, account systemd.Accou
 	if err := makeDir(dir); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(dir, ".keyferry-*")
-	if err != nil {
+	if err := files.Replace(path, func(f *os.File) error {
+		_, err := f.Write(text)
+		return cmp.Or(err, f.Chown(uid, gid), f.Chmod(mode), copyACL(path, f))
+	}); err != nil {
 		return fmt.Errorf("writing %s: %w", path, err)
 	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(text)
-	if err = cmp.Or(err, f.Chown(uid, gid), f.Chmod(mode), copyACL(path, f), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return fmt.Errorf("writing %s: %w", path, err)
-	}
-	return store.SyncDir(dir)
+	return files.SyncDir(dir)
 }
 
 // makeDir creates what is missing of a path, so that the daemon can pass whatever root's umask is.

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // Ready is the content of the ready file, on which other programs rely.
@@ -86,10 +88,7 @@ func writeJSON(path string, v any) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(path+".new", append(b, '\n'), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return files.Write(path, append(b, '\n'), 0o600)
 }
 
 // removeReady removes the ready file, so that nobody takes an old one for this run's.

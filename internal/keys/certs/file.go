@@ -59,7 +59,9 @@ func berChildren(b []byte) (list [][]byte, ok bool) {
 	return list, ok
 }
 
-// berValue returns the contents of the first value of b, and what follows it.
+// NextBER returns the contents of the first BER value of b, and the bytes after that value.
+func NextBER(b []byte) (inner, rest []byte, ok bool) { return berValue(b, 0) }
+
 func berValue(b []byte, depth int) (inner, rest []byte, ok bool) {
 	const deepest = 32
 	if len(b) < 2 || depth > deepest {

@@ -1,10 +1,11 @@
 package keyfile
 
 import (
-	"bytes"
 	"crypto/x509"
 	"math"
 	"math/big"
+
+	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
 // Tags, without the bit for constructed values: BER may split any string into parts.
@@ -34,48 +35,12 @@ type value struct {
 }
 
 // next splits the first element off b.
-func next(b []byte) (v value, rest []byte) { return nextAt(b, 0) }
-
-func nextAt(b []byte, depth int) (value, []byte) {
-	head, size, ok := header(b)
-	if !ok || size > len(b)-head || depth > maxDepth {
+func next(b []byte) (v value, rest []byte) {
+	body, rest, ok := certs.NextBER(b)
+	if !ok || b[0]&0x1f == 0x1f { // no structure here has tags above 30
 		return value{}, nil
 	}
-	end := head + size
-	if size < 0 {
-		rest := b[head:]
-		for !bytes.HasPrefix(rest, []byte{0, 0}) {
-			var part value
-			if part, rest = nextAt(rest, depth+1); part.tag == 0 {
-				return value{}, nil
-			}
-		}
-		size = len(b) - head - len(rest)
-		end = head + size + 2
-	}
-	return value{b[0] &^ constructed, b[head : head+size], b[:end]}, b[end:]
-}
-
-// header returns the sizes of an element's header and body. An indefinite size is -1.
-func header(b []byte) (head, size int, ok bool) {
-	if len(b) < 2 || b[0]&0x1f == 0x1f { // no structure here has tags above 30
-		return 0, 0, false
-	}
-	n := int(b[1] & 0x7f)
-	switch {
-	case b[1] < 0x80:
-		return 2, n, true
-	case n == 0:
-		return 2, -1, b[0]&constructed != 0
-	case len(b) < 2+n:
-		return 0, 0, false
-	}
-	for _, digit := range b[2 : 2+n] {
-		if size = size<<8 | int(digit); size > maxSize {
-			return 0, 0, false
-		}
-	}
-	return 2 + n, size, true
+	return value{b[0] &^ constructed, body, b[:len(b)-len(rest)]}, rest
 }
 
 // parse returns the first element of b.

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
 // scan finds the keys and certificates in a file. It goes by content: file names and PEM labels are often wrong.
@@ -19,7 +19,7 @@ func (f *file) scan(data []byte) error {
 	if err := f.foreignBinary(data); err != nil {
 		return err
 	}
-	decoded, err := identity.Text(data)
+	decoded, err := files.Text(data)
 	if err != nil {
 		return err
 	}

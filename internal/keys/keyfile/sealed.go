@@ -147,8 +147,14 @@ func (s sealed) open(p password, work *budget) (v value, ok bool, err error) {
 // beginsLikeKey reports whether b begins with a SEQUENCE, a version and a field of a key. A wrong password gives that less
 // than once in 2^35 tries.
 func beginsLikeKey(b []byte) bool {
-	head, _, ok := header(b)
-	if !ok || b[0] != 0x30 || len(b) < head+4 {
+	if len(b) < 2 || b[0] != 0x30 {
+		return false
+	}
+	head := 2
+	if b[1] > 0x80 { // the number of bytes of the length
+		head += int(b[1] &^ 0x80)
+	}
+	if head > 2+4 || len(b) < head+4 {
 		return false
 	}
 	b = b[head:]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const ms = time.Millisecond
@@ -254,7 +255,7 @@ func TestRandomFaults(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range 4 {
 			wg.Go(func() {
-				for sleep(ctx, time.Duration(200+i)*ms) {
+				for retry.Sleep(ctx, time.Duration(200+i)*ms) == nil {
 					r.sign(unknownSilence + 10*ms)
 					start := time.Now()
 					if r.wantLabels("ca"); time.Since(start) > 2*unknownSilence {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const (
@@ -185,7 +186,7 @@ func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], 
 	defer cancel()
 	go func() {
 		defer cancel()
-		for sleep(ctx, maxPause) && n.life.Err() == nil {
+		for retry.Sleep(ctx, maxPause) == nil && n.life.Err() == nil {
 			if d, down := n.downFor(); down && d >= Patience {
 				return
 			}
@@ -193,7 +194,7 @@ func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], 
 	}()
 	x := exchange{node: n, frame: frame}
 	var lost time.Time
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+	for backoff := (retry.Backoff{First: firstPause, Most: maxPause}); ; {
 		changed, err := complete(ctx, op, &x)
 		code := p11client.CodeOf(err)
 		if err == nil || !x.lost || code == p11client.Incomplete {
@@ -203,19 +204,9 @@ func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], 
 			lost = time.Now()
 		}
 		// No answer to a repetition shows that the first request did nothing: a node that has restarted has forgotten it.
-		if refused(err) || code == p11client.NoKey || time.Since(lost) >= Patience || !sleep(ctx, pause) {
+		if refused(err) || code == p11client.NoKey || time.Since(lost) >= Patience || backoff.Wait(ctx) != nil {
 			return changed, p11client.Errorf(p11client.Incomplete, "the node %s has got the change, and has not confirmed it (%v): look at the slot before you repeat it", n.name, err)
 		}
-	}
-}
-
-// sleep reports whether d has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/dev/testenv"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 // A fake stands in for a node, in memory and in virtual time. Its signature is its name.
@@ -94,7 +95,7 @@ func handle[Q, R any](f *fake, op p11client.Op[Q, R], answer func(p11client.Call
 		}
 		if op.Name == p11client.OpSign.Name {
 			f.hsm <- struct{}{}
-			sleep(ctx, latency)
+			retry.Sleep(ctx, latency)
 			<-f.hsm
 		}
 		if f.awake(ctx) != nil {

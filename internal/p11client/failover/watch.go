@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
 const (
@@ -47,7 +48,8 @@ func (n *node) hello(ctx context.Context, limit time.Duration) (p11client.Welcom
 // watch finds out when the node fails or returns, and keeps connections ready, so that fail-over needs no handshake.
 func (n *node) watch() {
 	defer n.prune(0)
-	for pause := helloFirst; ; {
+	backoff := retry.Backoff{First: helloFirst, Most: helloTrouble}
+	for {
 		n.slot.mu.Lock()
 		n.unknown = nil // it may have caught up
 		n.slot.mu.Unlock()
@@ -62,9 +64,9 @@ func (n *node) watch() {
 		wait := helloEvery
 		switch {
 		case err == nil && w.Problem == "":
-			pause = helloFirst
+			backoff.Reset()
 		case !refused(err):
-			wait, pause = pause, min(2*pause, helloTrouble)
+			wait = backoff.Next()
 		}
 		select {
 		case <-time.After(wait):

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/keys/entries"
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
+	"github.com/keyferry/keyferry/internal/sys/retry"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keyforms"
@@ -60,7 +61,8 @@ func (o *Objects) Follow(ctx context.Context) {
 // follow returns when a slot has no orders left.
 func (o *Objects) follow(ctx context.Context, slot string) {
 	orders := func(s *cluster.State) map[string]cluster.CertificateOrder { return s.Keys[slot][o.h.Name()].Orders }
-	for pause := time.Duration(0); ctx.Err() == nil; {
+	backoff := retry.Backoff{First: followPause, Most: followMost}
+	for ctx.Err() == nil {
 		s := o.h.State()
 		if len(orders(s)) == 0 {
 			return
@@ -73,8 +75,7 @@ func (o *Objects) follow(ctx context.Context, slot string) {
 		}
 		if err := o.carryOut(ctx, slot, token, due); err != nil && ctx.Err() == nil {
 			o.h.Log.Warn("certificates were not changed as a client has asked", "slot", slot, "error", err)
-			pause = min(max(2*pause, followPause), followMost)
-			acts.AwaitState(ctx, o.h.Cluster, pause, func(now *cluster.State) bool {
+			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *cluster.State) bool {
 				return slices.ContainsFunc(slices.Collect(maps.Values(orders(now))), func(o cluster.CertificateOrder) bool { return o.Index > s.Index })
 			})
 		}

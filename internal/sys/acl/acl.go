@@ -4,10 +4,8 @@ package acl
 import (
 	"encoding/binary"
 	"errors"
-	"io/fs"
 	"math"
 	"os"
-	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -81,17 +79,4 @@ func Get(f *os.File) (List, error) {
 	l := make(List, (n-4)/binary.Size(entry{}))
 	_, err = binary.Decode(b[4:n], binary.LittleEndian, l)
 	return l, err
-}
-
-// Private reports whether nobody but its owner and the user of this process has access to a file with this mode.
-// That includes the credentials of systemd: their mode is 0440, but the group's bits are the mask of a list.
-func Private(f *os.File, mode fs.FileMode) bool {
-	if mode&0o077 == 0 {
-		return true
-	}
-	l, err := Get(f)
-	return err == nil && l != nil && !slices.ContainsFunc(l, func(e entry) bool {
-		ours := e.Tag == tagOwner || e.Tag == tagUser && int(e.ID) == os.Getuid()
-		return e.Permissions != 0 && e.Tag != tagMask && !ours
-	})
 }

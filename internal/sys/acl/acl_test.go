@@ -1,7 +1,6 @@
 package acl
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,32 +29,5 @@ func TestReaders(t *testing.T) {
 	const want = "user::r-- user:12345:r-- group::--- group:54321:r-- mask::r-- other::---"
 	if got := strings.Join(strings.Fields(string(out)), " "); err != nil || got != want {
 		t.Errorf("getfacl prints %q, %v", got, err)
-	}
-}
-
-func TestPrivate(t *testing.T) {
-	us := fmt.Sprintf("u:%d:r", os.Getuid())
-	for list, want := range map[string]bool{
-		"u::rw,g::-,o::-":                     true,
-		"u::r,g::r,o::-":                      false,
-		"u::r,g::-,o::r":                      false,
-		"u::r,g::-,o::-," + us:                true, // a credential of systemd
-		"u::r,g::r,o::-," + us:                false,
-		"u::r,g::-,o::r," + us:                false,
-		"u::r,g::-,o::-,u:12345:r," + us:      false,
-		"u::r,g::-,o::-,g:12345:r," + us:      false,
-		"u::r,g::-,o::-,u:12345:r,m::-," + us: true, // after chmod 400
-	} {
-		f := create(t)
-		if out, err := exec.Command(hsmtest.Tool(t, "setfacl"), "--set", list, f.Name()).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		info, err := f.Stat()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := Private(f, info.Mode()); got != want {
-			t.Errorf("%s (%v): private is %t", list, info.Mode(), got)
-		}
 	}
 }

@@ -16,19 +16,20 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/keyferry/keyferry/identity"
 )
 
 // Timeout limits one exchange with a server.
 const Timeout = 30 * time.Second
 
+// ReadRoots reads a file of CA certificates.
+type ReadRoots func(path string) (*x509.CertPool, error)
+
 // TLS verifies servers by the certificates in caFile, or by those of the system if it is empty.
-func TLS(caFile string) (*tls.Config, error) {
+func TLS(caFile string, read ReadRoots) (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	if caFile != "" {
 		var err error
-		if conf.RootCAs, err = identity.Authorities(caFile); err != nil {
+		if conf.RootCAs, err = read(caFile); err != nil {
 			return nil, fmt.Errorf("ca_file: %w", err)
 		}
 	}
@@ -36,8 +37,8 @@ func TLS(caFile string) (*tls.Config, error) {
 }
 
 // Client uses the proxy of the environment. It follows no redirect, which could lead to a server that root did not name.
-func Client(caFile string) (*http.Client, error) {
-	conf, err := TLS(caFile)
+func Client(caFile string, read ReadRoots) (*http.Client, error) {
+	conf, err := TLS(caFile, read)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/identity"
 )
 
 const secret = "s3cret"
@@ -61,7 +63,7 @@ func trusting(t *testing.T, s *httptest.Server) *http.Client {
 	if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	client, err := Client(path)
+	client, err := Client(path, identity.Authorities)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +133,7 @@ func TestErrorsKeepTheURL(t *testing.T) {
 		return Post(ctx, client, base+"/"+secret, http.Header{}, nil)
 	}
 	client := trusting(t, silent)
-	system, err := Client("")
+	system, err := Client("", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/sys/files"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -136,7 +137,7 @@ func TestSecretFiles(t *testing.T) {
 		return path
 	}
 	for _, path := range []string{write(t, secret+"\n"), write(t, "\ufeff"+secret+"\r\n\r\n"), write(t, wide), withMode(0o440), withMode(0o640)} {
-		if got, err := readSecret(path); got != secret {
+		if got, err := files.ReadSecretLine(path, files.RefusePublic); got != secret {
 			t.Errorf("%s: %q, %v", path, got, err)
 		}
 	}

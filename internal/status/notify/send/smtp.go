@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 	gomail "github.com/wneessen/go-mail"
 	"github.com/wneessen/go-mail/smtp"
@@ -44,7 +45,7 @@ func (m *mailer) transmit(ctx context.Context, to []string, letter *gomail.Msg) 
 	if err != nil {
 		return nil, err
 	}
-	conf, err := httpclient.TLS(m.CAFile)
+	conf, err := httpclient.TLS(m.CAFile, identity.Authorities)
 	if err != nil {
 		return nil, err
 	}

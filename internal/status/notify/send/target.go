@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
@@ -93,7 +94,7 @@ func (t Target) CheckFiles() error {
 			return err
 		}
 	}
-	_, err = httpclient.TLS(t.CAFile)
+	_, err = httpclient.TLS(t.CAFile, identity.Authorities)
 	return err
 }
 

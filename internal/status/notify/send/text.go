@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/keyferry/keyferry/internal/status/notify"
+	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
 // Limits in bytes for the parts of a message that people read. With them, any one message fits into a chat post.
@@ -28,7 +29,7 @@ func line(s string, limit int) string {
 	}, s)
 	s = strings.Join(strings.Fields(s), " ")
 	if len(s) > limit {
-		return strings.ToValidUTF8(s[:limit-len("...")], "") + "..."
+		return text.Clip(s, limit-len("..."), "...")
 	}
 	return s
 }

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/status/notify"
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
@@ -111,7 +112,7 @@ func (w *webhook) send(ctx context.Context, messages []notify.Message) error {
 	if w.format.path != "" {
 		u.Path = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), w.format.path) + w.format.path
 	}
-	client, err := httpclient.Client(w.CAFile)
+	client, err := httpclient.Client(w.CAFile, identity.Authorities)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,49 @@
+// Package files writes files atomically, and reads text and secrets as administrators save them.
+package files
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+)
+
+// TempPattern matches the files that Replace has not finished. A crash can leave one behind.
+const TempPattern = ".new-*"
+
+// Replace calls fill with a new file of mode 0600, syncs that file, and renames it to path. After an error, path is unchanged.
+// The new name survives a power cut only after SyncDir.
+func Replace(path string, fill func(*os.File) error) error {
+	f, err := os.CreateTemp(filepath.Dir(path), TempPattern)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	if err = fill(f); err == nil {
+		err = f.Sync()
+	}
+	if err := cmp.Or(err, f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), path)
+}
+
+// Write replaces a file atomically and durably. The umask does not apply to mode.
+func Write(path string, data []byte, mode os.FileMode) error {
+	if err := Replace(path, func(f *os.File) error {
+		_, err := f.Write(data)
+		return cmp.Or(err, f.Chmod(mode))
+	}); err != nil {
+		return err
+	}
+	return SyncDir(filepath.Dir(path))
+}
+
+// SyncDir makes the renames and removals in dir durable.
+func SyncDir(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	return d.Sync()
+}

@@ -1,0 +1,52 @@
+// Package text formats counts and lists in English, and shortens strings.
+//
+// Package cluster has its own versions, because their output is hashed into the audit log.
+package text
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Plural returns a count with its noun: "1 key", "2 keys", "3 entries".
+func Plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	if stem, ok := strings.CutSuffix(noun, "ry"); ok {
+		noun = stem + "rie"
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// And lists all items: "a, b and c".
+func And(items []string) string {
+	if n := len(items); n > 1 {
+		return strings.Join(items[:n-1], ", ") + " and " + items[n-1]
+	}
+	return strings.Join(items, "")
+}
+
+// Some lists up to limit items, and counts the rest: "a, b and 3 more".
+func Some(items []string, limit int) string {
+	if len(items) > limit {
+		return fmt.Sprintf("%s and %d more", strings.Join(items[:limit], ", "), len(items)-limit)
+	}
+	return strings.Join(items, ", ")
+}
+
+// ListOrCount lists up to limit items, and only counts a longer list: "a, b" or "5 nodes".
+func ListOrCount(items []string, limit int, noun string) string {
+	if len(items) > limit {
+		return Plural(len(items), noun)
+	}
+	return strings.Join(items, ", ")
+}
+
+// Clip cuts s after limit bytes, but not inside a character. If it cuts, it appends ellipsis.
+func Clip(s string, limit int, ellipsis string) string {
+	if len(s) > limit {
+		return strings.ToValidUTF8(s[:limit], "") + ellipsis
+	}
+	return s
+}
