@@ -13,8 +13,8 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// TakeAdmin has a new node use a token that exists for its identity, where it cannot create one. name is the token's label or serial
-// number. The code is tried once and kept sealed; a first code that has to be changed is changed.
+// TakeAdmin makes a new node use an existing token for its identity, on an HSM where it cannot create one. name is the token's
+// label or serial number. The code is tried once and stored sealed; an initial code that must be changed is changed.
 func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 	defer clear(code)
 	if !n.entrance.making.TryLock() {
@@ -34,10 +34,11 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 		return acts.Refusing(err)
 	}
 	switch {
-	case rec.Serial == t.Serial && rec.Module == m.Name(): // it was interrupted after this
+	case rec.Serial == t.Serial && rec.Module == m.Name(): // an earlier attempt got this far
 		return nil
 	case rec.Serial != "":
-		return acts.Refuse("node %s has begun to use another token for its identity: repeat the command without --admin-token, or clear the node's data directory", n.cfg.Name)
+		return acts.Refuse("node %s has begun to use another token for its identity: "+
+			"repeat the command without --admin-token, or clear the node's data directory", n.cfg.Name)
 	case len(code) == 0:
 		return acts.Refuse("enter the authentication code of token %q", name)
 	}
@@ -49,7 +50,7 @@ func (n *Node) TakeAdmin(ctx context.Context, name string, code []byte) error {
 			return err
 		}
 		defer clear(generated)
-		// Stored first: nobody else knows it once the token has it.
+		// Store it first: once the token has it, there is no other copy.
 		if rec.Code, err = n.sealer.Seal(sealedCode, generated); err != nil {
 			return err
 		}
@@ -112,7 +113,9 @@ func adminCodeError(name string, err error) error {
 func fitForIdentity(ctx context.Context, token *hsm.Token, name string) error {
 	for _, id := range []string{identity.IdentityID, identity.SealID} {
 		if _, err := identity.FindKey(ctx, token, id); err == nil {
-			return acts.Refuse("token %q holds the identity of another node already. If this HSM shows all nodes the same token, give each node a token of its own in another module, such as SoftHSM (admin_module in the configuration)", name)
+			return acts.Refuse("token %q holds the identity of another node already. "+
+				"If this HSM shows all nodes the same token, give each node a token of its own in another module, "+
+				"such as SoftHSM (admin_module in the configuration)", name)
 		} else if !errors.Is(err, hsm.NoKey) {
 			return err
 		}
@@ -123,7 +126,9 @@ func fitForIdentity(ctx context.Context, token *hsm.Token, name string) error {
 	}
 	i := slices.IndexFunc(tested, func(a hsm.Ability) bool { return a.Name == hsm.HoldIdentity })
 	if i >= 0 && !tested[i].OK {
-		return acts.Refuse("token %q cannot hold the identity of a node (%s): use a token in another module, such as SoftHSM (admin_module in the configuration)", name, strings.TrimSuffix(tested[i].Note, "."))
+		return acts.Refuse("token %q cannot hold the identity of a node (%s): "+
+			"use a token in another module, such as SoftHSM (admin_module in the configuration)",
+			name, strings.TrimSuffix(tested[i].Note, "."))
 	}
 	return nil
 }

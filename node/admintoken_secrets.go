@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/node/backups"
 )
 
-// adminToken is the token with the node's own keys, where backup keys are made and opened.
+// adminToken returns the token with the node's own keys, in which backup keys are created and unwrapped.
 func (id *Identity) adminToken() (*hsm.Token, error) {
 	id.mu.Lock()
 	defer id.mu.Unlock()
@@ -18,19 +18,20 @@ func (id *Identity) adminToken() (*hsm.Token, error) {
 	return id.admin, nil
 }
 
-// module is the module of the admin token.
+// module returns the name of the admin token's module.
 func (id *Identity) module() string {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	return id.rec.Module
 }
 
-// secrets are what a backup has of the admin token. The caller clears them, also after an error.
+// secrets returns the admin token's secrets for a backup. The caller clears them, even after an error.
 func (id *Identity) secrets() (s backups.AdminSecrets, err error) {
 	id.mu.Lock()
 	rec := id.rec
 	id.mu.Unlock()
-	s = backups.AdminSecrets{Module: rec.Module, Serial: rec.Serial, Label: rec.Label, Identity: rec.identityID(), Owner: rec.ownerID(), HoldsOwner: rec.HoldsOwner}
+	s = backups.AdminSecrets{Module: rec.Module, Serial: rec.Serial, Label: rec.Label,
+		Identity: rec.identityID(), Owner: rec.ownerID(), HoldsOwner: rec.HoldsOwner}
 	sealer := id.node.sealer
 	if s.Code, err = sealer.Open(sealedCode, rec.Code); err != nil {
 		return s, err
@@ -39,7 +40,7 @@ func (id *Identity) secrets() (s backups.AdminSecrets, err error) {
 	return s, err
 }
 
-// certified is the identity certificate in use, and the owner certificate that it is under, DER.
+// certified returns the current identity certificate and the owner certificate that issued it, in DER.
 func (id *Identity) certified() (pic, poc []byte, err error) {
 	id.mu.Lock()
 	defer id.mu.Unlock()

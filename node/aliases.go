@@ -23,7 +23,7 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// Names that this package had in d1c7674, for programs that use them. They are in its parts now.
+// Aliases for released names that are defined in subpackages.
 
 type (
 	Accounts         = people.Accounts

@@ -11,11 +11,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// What the owner key certifies speaks for a node everywhere. So the node that has it asks for the one-time code, which only
-// people know, and certifies no second key for a member; see recertify for the ways to replace one.
+// A key that the owner key certifies can act as a node everywhere. So the node with the owner key requires the one-time code,
+// which no node stores, and certifies no second key for a member; see recertify for the ways to replace one.
 
-// protocolCodes is the first protocol in which the node with the owner key is asked with the code. An older one is asked
-// with its hash, which every node has.
+// protocolCodes is the first protocol that sends the code itself. Older nodes expect its hash, which every node has.
 const protocolCodes = 3
 
 // A certifyRequest asks the node with the owner key for an identity certificate.
@@ -31,14 +30,16 @@ type certifyAnswer struct {
 	Error    string `json:"error,omitempty"`
 }
 
-// certified has the owner key certify a new node's identity, on whichever node that key is.
+// certified returns an identity certificate for a new node, from the node that has the owner key.
 func (rn *renewal) certified(ctx context.Context, q certifyRequest) ([]byte, error) {
 	if rn.m.Identity.HoldsOwner() {
 		return rn.certifyHere(rn.m.Name(), q)
 	}
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
-		return nil, errors.New("no node with the owner key answers, so no new node can be certified: start the node that has it. If the owner key is offline, the new node must bring its certificate (\"keyferry join --identity\")")
+		return nil, errors.New("no node with the owner key answers, so no new node can be certified: " +
+			"start the node that has it. " +
+			"If the owner key is offline, the new node must bring its certificate (\"keyferry join --identity\")")
 	}
 	if rn.m.State().Nodes[holder].Protocol < protocolCodes {
 		hash, err := cluster.HashCode(q.Code)
@@ -57,8 +58,8 @@ func (rn *renewal) certified(ctx context.Context, q certifyRequest) ([]byte, err
 	return a.Identity, nil
 }
 
-// certifyHere signs with the owner key of this node, for an invitation that its own state knows. The validity
-// is by the clock here, so that must agree with the one of the new node, by way of the node that asks for it.
+// certifyHere signs with this node's owner key, for an invitation in its own state. The validity period comes from the local
+// clock, so that must agree with the new node's clock, as measured through the asking node.
 func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) {
 	r, err := identity.ParseRequest(q.Request)
 	if err != nil {
@@ -98,8 +99,8 @@ func (rn *renewal) awaitInvite(hash string) *cluster.State {
 	})
 }
 
-// invitation is the hash of the one-time code in a request. While some member runs an older program, which does not pass
-// the code on, the hash will do, but not for a name with which somebody could speak for a node that was here before.
+// invitation returns the hash of the one-time code in a request. While a member runs an older program, which does not forward
+// the code, the hash is accepted, except for the name of a former node, which could then be impersonated.
 func invitation(s *cluster.State, name string, q certifyRequest) (string, error) {
 	switch {
 	case q.Code != "":
@@ -109,7 +110,8 @@ func invitation(s *cluster.State, name string, q certifyRequest) (string, error)
 	}
 	for _, signer := range s.Signers {
 		if signer.Node == name {
-			return "", fmt.Errorf("there was a node %q before, and the node that was asked runs an older program: upgrade it first, or join at a node that is upgraded", name)
+			return "", fmt.Errorf("there was a node %q before, and the node that was asked runs an older program: "+
+				"upgrade it first, or join at a node that is upgraded", name)
 		}
 	}
 	return q.Invite, nil

@@ -12,14 +12,14 @@ import (
 	"github.com/keyferry/keyferry/identity"
 )
 
-// Identity certificates hold for the hosts of their node only, so that no node can pose as another web site to browsers that
+// Identity certificates are valid only for the hosts of their node, so that no node can pose as another web site to browsers that
 // trust the owner. A node whose configuration names another host needs another identity certificate; until it has one, its
-// TLS certificate leaves that host out, and the node stays in the cluster.
+// TLS certificate omits that host, and the node stays in the cluster.
 
-// protocolHosts is the first protocol that connects under such certificates.
+// protocolHosts is the first protocol that accepts such certificates.
 const protocolHosts = 3
 
-// hosts are the names and addresses under which the node is reached.
+// hosts returns the names and addresses of the node.
 func (n *Node) hosts() []string { return hostsOf(n.cfg.Name, n.cfg.PeerAddress, n.cfg.WebURL) }
 
 func hostsOf(name, peer, web string) []string {
@@ -32,12 +32,12 @@ func hostsOf(name, peer, web string) []string {
 	return slices.DeleteFunc(slices.Compact(hosts), func(h string) bool { return !identity.IsHost(h) })
 }
 
-// hostsUnder are those of the node's hosts that an identity certificate holds for.
+// hostsUnder returns the node's hosts for which pic is valid.
 func (n *Node) hostsUnder(pic *x509.Certificate) []string {
 	return slices.DeleteFunc(n.hosts(), func(h string) bool { return !identity.Permits(pic, h) })
 }
 
-// Unnamed is the host of a node's console, where its identity certificate does not hold for it; otherwise empty.
+// Unnamed returns the host of a node's console if its identity certificate is not valid for it, or "".
 func Unnamed(n cluster.Node) string {
 	pic, err := x509.ParseCertificate(n.Identity)
 	if host := hostOf(n.WebURL); err == nil && identity.IsHost(host) && !identity.Permits(pic, host) {
@@ -54,10 +54,10 @@ func (n *Node) leafURI(clusterID string, pic *x509.Certificate) *url.URL {
 	return cluster.NodeURI(clusterID, n.cfg.Name)
 }
 
-// limits reports whether identity certificates can be limited to hosts: all members connect under such ones.
+// limits reports whether all members accept identity certificates that are limited to hosts.
 func limits(s *cluster.State) bool { return s.Protocol() >= protocolHosts }
 
-// checkLimits refuses a certificate, made elsewhere, under which older members would refuse connections.
+// checkLimits refuses an externally issued certificate that older members would reject.
 func checkLimits(pic *x509.Certificate, members []cluster.Node) error {
 	if !identity.Limited(pic) {
 		return nil
@@ -74,7 +74,7 @@ func checkLimits(pic *x509.Certificate, members []cluster.Node) error {
 	return nil
 }
 
-// checkHosts refuses a request of a member for other hosts than the cluster knows it by.
+// checkHosts refuses a member's request for hosts that the cluster has not recorded for it.
 func checkHosts(n cluster.Node, r *x509.CertificateRequest) error {
 	hosts, err := identity.RequestedHosts(r)
 	if err != nil {

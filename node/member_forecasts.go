@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Forecasts tells of each node what happens if it restarts now.
+// Forecasts returns the restart forecast of each node.
 func (m *Member) Forecasts() []coverage.Forecast {
 	s := m.State()
 	around := coverage.Surroundings{Seen: map[string]acts.Seen{}, Voters: m.Cluster.Status().Voters}

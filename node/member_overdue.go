@@ -8,12 +8,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-const (
-	// overdueAfter is longer than the cluster takes for a new leader, and an HSM's module for a new start.
-	overdueAfter = 5 * time.Second
-)
+// overdueAfter is longer than a leader election or the restart of a module.
+const overdueAfter = 5 * time.Second
 
-// Overdue lists what this node could not find out or tell the cluster for some time.
+// Overdue lists the checks and reports that have been failing on this node for some time.
 func (m *Member) Overdue() []acts.Overdue {
 	list := slices.DeleteFunc(append(m.host.Overdue.All(), m.Keys.Hanging()...), func(o acts.Overdue) bool {
 		if o.What == acts.DueSlot {

@@ -13,10 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A node that is gone for good: what goes with it, and the three ways to take it out of the cluster.
-
-// Losses tells what goes with a node when it is removed, or when its HSM is lost. For a name that is no
-// member's it is empty, but for the name.
+// Losses returns what would be lost with a node or its HSM. For a name that is not a member's, only the name is set.
 func (m *Member) Losses(name string) (coverage.Losses, error) {
 	if err := cluster.CheckNodeName(name); err != nil {
 		return coverage.Losses{}, acts.Refusing(err)
@@ -30,10 +27,9 @@ func (m *Member) Losses(name string) (coverage.Losses, error) {
 	return l, nil
 }
 
-// Remove takes another node out of the cluster: it gets no packages and no news any more, and its vote, its
-// seats and the trust in it are gone. Its HSM is not touched. A node does not remove itself: nobody there
-// could see whether it was done. A node with tokens whose code custodians share is refused unless giveUp says
-// that the keys in them are lost.
+// Remove removes another node from the cluster, with its vote, its seats and the trust in it. It gets no more packages or
+// updates, and its HSM is not touched. A node cannot remove itself, because it could not see the result. A node with tokens
+// whose code custodians share is refused unless giveUp confirms that their keys are lost.
 func (m *Member) Remove(ctx context.Context, actor cluster.Actor, node string, giveUp bool) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot remove itself: remove it on another node of the cluster", node)
@@ -42,8 +38,7 @@ func (m *Member) Remove(ctx context.Context, actor cluster.Actor, node string, g
 	return err
 }
 
-// Replace takes a node that is broken for good out of the cluster, and invites a new machine under its name. giveUp is as
-// for Remove.
+// Replace removes a permanently failed node, and invites a new machine under its name. giveUp is as for Remove.
 func (m *Member) Replace(ctx context.Context, actor cluster.Actor, name string, giveUp bool, life time.Duration) (Invitation, error) {
 	asked, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
@@ -60,7 +55,7 @@ func (m *Member) Replace(ctx context.Context, actor cluster.Actor, name string, 
 	return made, err
 }
 
-// Theft is what is compromised with a member.
+// Theft returns what would be compromised if a member were stolen.
 func (m *Member) Theft(name string) (coverage.Theft, error) {
 	l, err := m.Losses(name)
 	if err != nil {
@@ -69,11 +64,11 @@ func (m *Member) Theft(name string) (coverage.Theft, error) {
 	return coverage.TheftOf(m.State(), l, m.node.cfg.Now()), nil
 }
 
-// Thefts are the nodes that were declared stolen, the latest first.
+// Thefts returns the nodes that were declared stolen, the latest first.
 func (m *Member) Thefts() []coverage.Theft { return coverage.Thefts(m.State()) }
 
-// DeclareStolen removes a compromised node: its membership, the trust in it, its receiver keys, and what
-// was on its way to it or from it. It is never let in again, and the keys that it held stay listed; see Thefts.
+// DeclareStolen removes a compromised node: its membership, the trust in it, its receiver keys, and packages in transit
+// to or from it. It can never rejoin, and the keys that it held stay listed; see Thefts.
 func (m *Member) DeclareStolen(ctx context.Context, actor cluster.Actor, node string) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot declare itself stolen: do it on another node of the cluster", node)
@@ -82,7 +77,7 @@ func (m *Member) DeclareStolen(ctx context.Context, actor cluster.Actor, node st
 	return err
 }
 
-// SettleStolen says that a key of a stolen node, or with an empty key all of them, are dealt with.
+// SettleStolen marks a key of a stolen node as dealt with, or all of them if key is empty.
 func (m *Member) SettleStolen(ctx context.Context, actor cluster.Actor, record, key string) error {
 	_, err := m.Cluster.Apply(ctx, &cluster.SettleStolen{Record: record, Key: key}, actor)
 	return err

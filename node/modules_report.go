@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/modules"
 )
 
-// ownHSMs is what this node tells others about its HSMs.
+// ownHSMs returns this node's report on its HSMs.
 func (m *Member) ownHSMs(ctx context.Context, now bool) []hsms.HSM {
 	list, nicknames := []hsms.HSM{}, map[string]string{}
 	for _, e := range m.Modules.Entries() {
@@ -20,7 +20,8 @@ func (m *Member) ownHSMs(ctx context.Context, now bool) []hsms.HSM {
 		}
 	}
 	for _, mod := range m.Modules.List(ctx, now) {
-		h := hsms.HSM{Module: mod.Name, Nickname: nicknames[mod.Name], Library: mod.Path, Version: mod.Info.Version, Manufacturer: mod.Info.Manufacturer, Model: mod.Info.Description, Up: mod.Problem == "", Problem: mod.Problem, Tokens: []hsms.Token{}}
+		h := hsms.HSM{Module: mod.Name, Nickname: nicknames[mod.Name], Library: mod.Path, Version: mod.Info.Version,
+			Manufacturer: mod.Info.Manufacturer, Model: mod.Info.Description, Up: mod.Problem == "", Problem: mod.Problem, Tokens: []hsms.Token{}}
 		for _, t := range mod.Tokens {
 			if t.Model != "" {
 				h.Manufacturer, h.Model, h.Firmware = cmp.Or(t.Manufacturer, h.Manufacturer), t.Model, t.Firmware
@@ -28,14 +29,15 @@ func (m *Member) ownHSMs(ctx context.Context, now bool) []hsms.HSM {
 			if t.Use == UseFree {
 				continue
 			}
-			h.Tokens = append(h.Tokens, hsms.Token{Serial: t.Serial, Label: t.Label, Slot: t.Slot, Admin: t.Use == modules.UseAdmin, Connected: true, Open: t.LoggedIn, Untested: t.Slot != "" && t.LoggedIn && mod.Tested.IsZero(), Task: m.certificateTask(t.Slot)})
+			h.Tokens = append(h.Tokens, hsms.Token{Serial: t.Serial, Label: t.Label, Slot: t.Slot, Admin: t.Use == modules.UseAdmin, Connected: true,
+				Open: t.LoggedIn, Untested: t.Slot != "" && t.LoggedIn && mod.Tested.IsZero(), Task: m.certificateTask(t.Slot)})
 		}
 		list = append(list, h)
 	}
 	return list
 }
 
-// certificateTask is the most urgent certificate that a slot waits for.
+// certificateTask returns the most urgent certificate that a slot needs, or nil.
 func (m *Member) certificateTask(slot string) *hsms.Task {
 	tasks := m.Issuing.Tasks(slot)
 	if slot == "" || len(tasks) == 0 {

@@ -10,22 +10,20 @@ import (
 	"github.com/keyferry/keyferry/node/modules"
 )
 
-// The PKCS#11 modules that run on this node.
-
-// newRegistry starts the modules that people have registered.
+// newRegistry returns the registry of the modules that administrators have added.
 func newRegistry(n *Node) *modules.Registry {
-	return &modules.Registry{Node: n.cfg.Name, Store: n.store, Log: n.log, Sealer: n.sealer, Installed: n.Libraries, Running: n.running, Start: n.start, Drop: n.drop,
+	return &modules.Registry{Node: n.cfg.Name, Store: n.store, Log: n.log, Sealer: n.sealer, Installed: n.Libraries,
+		Running: n.running, Start: n.start, Drop: n.drop,
 		Config: func(name, path string, env map[string]string, initArgs string) hsm.Config {
 			return n.moduleConfig(ModuleConfig{Name: name, Path: path, Env: env, InitArgs: initArgs})
 		}}
 }
 
-// Libraries are those of which modules can be registered on this node.
+// Libraries returns the libraries that can be registered as modules on this node.
 func (n *Node) Libraries() []libraries.Library {
 	return libraries.Find(n.cfg.Libraries, n.cfg.LibraryOwner)
 }
 
-// moduleConfig is how a module of this node runs.
 func (n *Node) moduleConfig(m ModuleConfig) hsm.Config {
 	return hsm.Config{
 		Name: m.Name, Path: m.Path, Env: m.Env, InitArgs: m.InitArgs, Command: n.cfg.Command,
@@ -36,14 +34,14 @@ func (n *Node) moduleConfig(m ModuleConfig) hsm.Config {
 	}
 }
 
-// running are the modules of the node: those of the configuration, in its order, then those that were registered.
+// running returns the node's modules: the configured ones in their order, then the registered ones.
 func (n *Node) running() []*hsm.Module {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.modules
 }
 
-// start starts a module and makes it one of the node's.
+// start starts a module and adds it to the node.
 func (n *Node) start(c hsm.Config) {
 	n.mu.Lock()
 	n.healths[c.Name] = modules.Health{Since: time.Now()}
@@ -54,7 +52,7 @@ func (n *Node) start(c hsm.Config) {
 	n.modules = append(slices.Clip(n.modules), m) // readers of the list keep the old one
 }
 
-// drop ends a registered module.
+// drop stops a registered module and removes it from the node.
 func (n *Node) drop(name string) {
 	n.mu.Lock()
 	i := slices.IndexFunc(n.modules, func(m *hsm.Module) bool { return m.Name() == name })

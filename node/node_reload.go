@@ -20,7 +20,7 @@ type Reloaded struct {
 	Error    string    `json:"error,omitempty"`    // why nothing was changed
 }
 
-// reloadable is what changes about a node's configuration while it runs.
+// reloadable holds the configuration that can change while the node runs.
 type reloadable struct {
 	mu   sync.Mutex
 	cfg  Config
@@ -47,7 +47,7 @@ func (n *Node) passOn() {
 	}
 }
 
-// current is the configuration for the settings that Reconfigure changes.
+// current returns the configuration for the settings that Reconfigure changes.
 func (n *Node) current() Config {
 	n.reloadable.mu.Lock()
 	defer n.reloadable.mu.Unlock()
@@ -61,10 +61,11 @@ func (n *Node) ChangeSettings(ctx context.Context, actor cluster.Actor, settings
 	if err != nil || m.StillMember() != nil || len(settings) == 0 {
 		return apply()
 	}
-	return m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(), Detail: strings.Join(settings, ", ")}, apply)
+	return m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(),
+		Detail: strings.Join(settings, ", ")}, apply)
 }
 
-// LastReload is the result of the last reload. Its Time is zero if there was none.
+// LastReload returns the result of the last reload. Its Time is zero if there was none.
 func (n *Node) LastReload() Reloaded {
 	n.reloadable.mu.Lock()
 	defer n.reloadable.mu.Unlock()

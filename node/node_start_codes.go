@@ -16,32 +16,29 @@ type startCodes struct {
 	mu    sync.Mutex // they are tried one at a time
 }
 
-// firstCodeLife is how long a one-time code of the first start is good, and firstCodeTries how often it may
-// be mistyped.
 const (
 	firstCodeLife  = 24 * time.Hour
 	firstCodeTries = 5
 )
 
-// A firstCode is the one-time code of a new node, or of the first administrator, as a hash: it has 100
-// random bits.
+// A firstCode holds the hash of the one-time code of a new node, or of the first administrator. The code has 100 random bits.
 type firstCode struct {
 	Hash    string
 	Expires time.Time
 	Tries   int
 }
 
-// create makes a one-time code and keeps its hash.
+// create returns a new one-time code and stores its hash.
 func (c *startCodes) create(key string) (string, error) {
 	code, hash := cluster.NewJoinCode()
 	return code, c.store.Put(store.Start, key, firstCode{Hash: hash, Expires: time.Now().Add(firstCodeLife)})
 }
 
 // ErrFirstCode says that the one-time code was not accepted.
-var ErrFirstCode = errors.New("the setup code is wrong, was already used, has expired, or was mistyped too often: get another with \"keyferry first-code\" on the node's console")
+var ErrFirstCode = errors.New("the setup code is wrong, was already used, has expired, or was mistyped too often: " +
+	"get another with \"keyferry first-code\" on the node's console")
 
-// check counts a try and compares. It does so once at a time: tries at the same moment count as
-// many.
+// check counts an attempt and compares the code. Calls are serialized, so that concurrent attempts all count.
 func (c *startCodes) check(key, typed string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,20 +14,18 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// What package internal/status/notify needs of a node: the other nodes, the store and the audit log.
-
 const (
 	problemsPath = "/node/v1/problems"
 	notifyPath   = "/node/v1/notify"
 )
 
-// SetReporter gives the node its part in notifications. It is called once, before the console serves.
+// SetReporter sets the node's notification reporter. It is called once, before the console serves.
 func (n *Node) SetReporter(r *notify.Reporter) { n.reporter.Store(r) }
 
-// Reporter is the node's part in notifications; nil before SetReporter.
+// Reporter returns the node's notification reporter, or nil before SetReporter.
 func (n *Node) Reporter() *notify.Reporter { return n.reporter.Load() }
 
-// NotifyTiming is how long notifications wait.
+// NotifyTiming returns the delays of notifications.
 func (n *Node) NotifyTiming() notify.Timing {
 	if n.cfg.Notify == (notify.Timing{}) {
 		return notify.Default
@@ -35,7 +33,7 @@ func (n *Node) NotifyTiming() notify.Timing {
 	return n.cfg.Notify
 }
 
-// StoredCluster is the name of the node's cluster, also while the node is sealed. member is false if it is new or was removed.
+// StoredCluster returns the name of the node's cluster, even while the node is sealed. member is false if it is new or was removed.
 func (n *Node) StoredCluster() (name string, member bool) {
 	rec, err := store.Get[identityRecord](n.store, store.Identity, store.Single)
 	return rec.ClusterName, err == nil && rec.Complete && !rec.Leaving && rec.Removed.IsZero()
@@ -93,7 +91,7 @@ func (p *Peers) serveNotify(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// reporterFor reads a question. It returns nil if it has answered with an error.
+// reporterFor decodes the request into question. It returns nil if it has responded with an error.
 func (p *Peers) reporterFor(w http.ResponseWriter, r *http.Request, question any) *notify.Reporter {
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxAnswer)).Decode(question) != nil {
 		http.Error(w, "the request cannot be read", http.StatusBadRequest)
@@ -117,7 +115,8 @@ func (m *Member) TestNotifications(ctx context.Context, actor cluster.Actor, nam
 		recipients, object = slices.DeleteFunc(recipients, func(r notify.RecipientView) bool { return r.Name != name }), "recipient/"+name
 	}
 	if len(recipients) == 0 {
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: `there is no recipient "` + acts.Line(name) + `": "keyferry notifications" lists them`})
+		return nil, acts.Refusing(&cluster.Error{Code: cluster.NotFound,
+			Message: `there is no recipient "` + acts.Line(name) + `": "keyferry notifications" lists them`})
 	}
 	err = m.host.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageNodes, Name: "notification.test", Object: object}, func() error {
 		results = reporter.Test(ctx, recipients, actor, m.node.cfg.WebURL+"/notifications")

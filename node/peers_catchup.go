@@ -16,7 +16,7 @@ const indexHeader = "Keyferry-Index"
 // lagLimit is how long a request waits for that index. A follower usually lags by 100 ms at most.
 const lagLimit = time.Second
 
-// caughtUp delays a request until this node knows what the asking node knows, such as a signing client that was just added.
+// caughtUp delays a request until this node has applied the asking node's index, and so knows of a new signing client, for example.
 // A node that cannot catch up answers from its own state: the index decides nothing else.
 func (p *Peers) caughtUp(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -27,5 +27,5 @@ func (p *Peers) caughtUp(next http.Handler) http.Handler {
 	})
 }
 
-// CatchUp waits until this node knows all that the leader has committed, and reports whether it does.
+// CatchUp waits until this node has applied all that the leader has committed, and reports whether it has.
 func (m *Member) CatchUp(ctx context.Context) bool { return m.replica.CatchUp(ctx) }

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/forward"
 )
 
-// ServeForwarded has the console answer people who are logged in on other nodes.
+// ServeForwarded sets the handler for requests of users who are logged in on other nodes.
 func (n *Node) ServeForwarded(console http.Handler) { n.console.Store(&console) }
 
 func aroundForward(m *Member) forward.Around {

@@ -22,8 +22,8 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// A cluster of which no node is left goes on from a backup, on one node that belongs to no cluster. Nothing changes before the
-// whole file was checked, the recovery code has confirmed whose it is, and people have proved who they are.
+// A cluster that has lost all nodes is restored from a backup, on one node that belongs to no cluster. Nothing changes until the
+// whole file is verified, the recovery code has confirmed its origin, and the restoring users have authenticated.
 
 // hasHSM reports whether this machine has the admin token of the node that created a backup.
 func (n *Node) hasHSM(ctx context.Context, old backups.Secrets) (bool, error) {
@@ -36,23 +36,24 @@ func (n *Node) hasHSM(ctx context.Context, old backups.Secrets) (bool, error) {
 			continue
 		}
 		if n.cfg.Name != old.Node {
-			return true, acts.Refuse("this machine has the HSM of node %s and is called %s: set name = %q in its configuration, and restart it", old.Node, n.cfg.Name, old.Node)
+			return true, acts.Refuse("this machine has the HSM of node %s and is called %s: set name = %q in its configuration, and restart it",
+				old.Node, n.cfg.Name, old.Node)
 		}
 		return true, nil
 	}
 	return false, nil
 }
 
-// An unfinished restore is what is left to do once it is decided that this node goes on with a backup.
+// An unfinished holds the work that remains after a restore is committed.
 type unfinished struct {
 	Seats []json.RawMessage `json:"seats"` // codes are sealed
 }
 
-// restoredDir is where the state is until then.
+// restoredDir holds the restored state until finishRestore moves it into place.
 func (n *Node) restoredDir() string { return n.clusterDir() + ".restored" }
 
-// Restore makes this node go on with the backup that was brought, as the only node of the cluster. people are those who restore;
-// all other accounts stay closed until somebody opens them.
+// Restore restores the uploaded backup, with this node as the only node of the cluster. people are the users who restore it;
+// all other accounts stay closed until they are reopened.
 func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, people []restore.Credentials) error {
 	return n.entrance.backup.Restore(ctx, code, people, func(c *restore.Contents, open []string) error {
 		rec, done, err := n.mayEnter()
@@ -79,7 +80,7 @@ func (n *Node) Restore(ctx context.Context, actor cluster.Actor, code []byte, pe
 	})
 }
 
-// goOn decides it: with the record of the node everything is there to go on after an interruption.
+// goOn commits the restore: once the node's record is saved, the restore can be finished after an interruption.
 func (n *Node) goOn(ctx context.Context, actor cluster.Actor, rec identityRecord, left unfinished, c *restore.Contents, r cluster.Restoring) error {
 	s := c.State
 	pic, err := x509.ParseCertificate(rec.Identity)
@@ -87,7 +88,8 @@ func (n *Node) goOn(ctx context.Context, actor cluster.Actor, rec identityRecord
 		return err
 	}
 	r.Node = n.self(rec, cluster.KeyHash(pic))
-	if _, err := cluster.Restore(cluster.Config{Dir: n.restoredDir(), Log: n.log, Protocol: n.cfg.Protocol, Fault: n.cfg.Fault, Write: n.cfg.Write}, s, r, actor); err != nil {
+	cfg := cluster.Config{Dir: n.restoredDir(), Log: n.log, Protocol: n.cfg.Protocol, Fault: n.cfg.Fault, Write: n.cfg.Write}
+	if _, err := cluster.Restore(cfg, s, r, actor); err != nil {
 		return acts.Refusing(err)
 	}
 	rec.Cluster, rec.ClusterName, rec.Generation, rec.Complete, rec.Restoring = s.Cluster.ID, s.Cluster.Name, r.Generation, true, &left
@@ -106,7 +108,7 @@ func (n *Node) goOn(ctx context.Context, actor cluster.Actor, rec identityRecord
 	return nil
 }
 
-// finishRestore puts state and slots in their places. It can be repeated.
+// finishRestore moves the state and the slots into place. It is idempotent.
 func (n *Node) finishRestore(rec *identityRecord) error {
 	if _, err := os.Stat(n.restoredDir()); err == nil {
 		if err := os.RemoveAll(n.clusterDir()); err != nil {
@@ -129,7 +131,8 @@ func (n *Node) finishRestore(rec *identityRecord) error {
 // newHSM gives the cluster a new owner, whose key is in this node's HSM, and the node an identity under it.
 func (n *Node) newHSM(ctx context.Context, rec *identityRecord, c *restore.Contents, r *cluster.Restoring) error {
 	if rec.Owner != nil && !rec.HoldsOwner {
-		return acts.Refuse("node %s has already begun to join the cluster %q, or to create it with another owner: finish that, or clear its data directory", n.cfg.Name, rec.ClusterName)
+		return acts.Refuse("node %s has already begun to join the cluster %q, or to create it with another owner: "+
+			"finish that, or clear its data directory", n.cfg.Name, rec.ClusterName)
 	}
 	admin, err := n.openAdmin(ctx, rec)
 	if err != nil {
@@ -143,7 +146,7 @@ func (n *Node) newHSM(ctx context.Context, rec *identityRecord, c *restore.Conte
 	return err
 }
 
-// resumeHSM has the node go on with the admin token and the slots that it had.
+// resumeHSM restores the node's former admin token and slots.
 func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Contents) (seats []json.RawMessage, err error) {
 	old := c.Secrets.Admin
 	code, err := n.sealer.Seal(sealedCode, old.Code)
@@ -154,7 +157,8 @@ func (n *Node) resumeHSM(ctx context.Context, rec *identityRecord, c *restore.Co
 	if err != nil {
 		return nil, err
 	}
-	*rec = identityRecord{Module: old.Module, Serial: old.Serial, Label: old.Label, Code: code, MLKEM: seal, IdentityKey: old.Identity, OwnerKey: old.Owner, HoldsOwner: old.HoldsOwner,
+	*rec = identityRecord{Module: old.Module, Serial: old.Serial, Label: old.Label, Code: code, MLKEM: seal,
+		IdentityKey: old.Identity, OwnerKey: old.Owner, HoldsOwner: old.HoldsOwner,
 		Owner: c.From.Manifest.Owner, Identity: c.From.Manifest.Identity}
 	m, err := n.module(old.Module)
 	if err != nil {

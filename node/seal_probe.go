@@ -5,8 +5,8 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// showSealed has a sealed member answer at its address for other nodes, so that nobody restores its cluster from a backup. The
-// member ends that when it begins to listen there.
+// showSealed makes a sealed member answer probes at its peer address, so that its cluster is not restored from a backup. The
+// member stops that before it listens there.
 func (n *Node) showSealed() {
 	rec, err := store.Get[identityRecord](n.store, store.Identity, store.Single)
 	if err != nil || !rec.Complete || rec.Leaving {
@@ -21,7 +21,7 @@ func (n *Node) showSealed() {
 	n.entrance.tasks.Go(func() { sealedprobe.Answer(ln, rec.Cluster) })
 }
 
-// endSealed frees the address at which a sealed node has answered. It can be repeated.
+// endSealed closes the probe listener. It is idempotent.
 func (e *Entrance) endSealed() {
 	if e.sealed != nil {
 		e.sealed.Close()

@@ -32,7 +32,9 @@ func (m *Member) Protect(ctx context.Context, actor cluster.Actor, by string, pa
 	default:
 		return acts.Refuse("the protection must be %q, %q or %q, not %q", cluster.ByFile, cluster.ByPassphrase, cluster.ByTPM, by)
 	}
-	err := m.host.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(), Detail: "from " + now.Protector + " to " + by}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
+		Detail: "from " + now.Protector + " to " + by}
+	err := m.host.Acts.Do(ctx, act, func() error {
 		return k.Protect(by, passphrase, m.node.cfg.Fault)
 	})
 	if err == nil && !m.toldSelf(ctx, m.State().Nodes[m.Name()]) {
@@ -41,19 +43,19 @@ func (m *Member) Protect(ctx context.Context, actor cluster.Actor, by string, pa
 	return err
 }
 
-// SealConfig is what the configuration names for protecting the node key.
+// SealConfig returns the configuration for protecting the node key.
 func (n *Node) SealConfig() nodekey.SealConfig { return n.cfg.Seal }
 
-// Sealing tells what protects the node's key, and whether it is open.
+// Sealing returns the protection of the node key, and whether the key is open.
 func (n *Node) Sealing() nodekey.Sealing { return n.sealer.Where() }
 
-// Unseal opens the node key with a passphrase and lets the node take its part in the cluster. Where a TPM
+// Unseal opens the node key with a passphrase and resumes the node's work in the cluster. If a TPM
 // protects the key, passphrase is not used and the TPM is asked again.
 func (n *Node) Unseal(ctx context.Context, passphrase []byte) error {
 	return n.UnsealBy(ctx, passphrase, cluster.Actor{Kind: cluster.ByNode, Name: n.cfg.Name})
 }
 
-// UnsealBy is Unseal by a person. Who did it is in the audit trail once the node takes part again: sealed, it cannot write there.
+// UnsealBy is Unseal on behalf of an actor. The audit entry is written afterwards, because a sealed node cannot write one.
 func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by cluster.Actor) error {
 	defer clear(passphrase)
 	n.unsealing.Lock()
@@ -89,7 +91,7 @@ func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by cluster.Actor
 	return nil
 }
 
-// recordUnsealing writes down who has opened the node key. It is done already, so nothing can refuse it any more.
+// recordUnsealing logs who opened the node key. The key is open already, so a refusal changes nothing.
 func (m *Member) recordUnsealing(by cluster.Actor, wrong int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -101,13 +103,13 @@ func (m *Member) recordUnsealing(by cluster.Actor, wrong int) {
 	if wrong > 0 {
 		detail += ", after " + acts.Plural(wrong, "wrong passphrase")
 	}
-	err := m.host.Acts.DoLocally(ctx, acts.Act{Actor: by, Permission: permission, Name: "node.unseal", Object: "node/" + m.Name(), Detail: detail}, func() error { return nil })
-	if err != nil {
+	act := acts.Act{Actor: by, Permission: permission, Name: "node.unseal", Object: "node/" + m.Name(), Detail: detail}
+	if err := m.host.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
 		m.log.Error("that the node key was opened is not in the audit trail", "by", by, "error", err)
 	}
 }
 
-// mostUnsealWait is how long a node takes no passphrase after several wrong ones.
+// mostUnsealWait is the longest delay after wrong passphrases.
 const mostUnsealWait = time.Minute
 
 // An unsealing counts wrong passphrases.
@@ -116,7 +118,7 @@ type unsealing struct {
 	until time.Time
 }
 
-// wait is how long no passphrase is taken after so many wrong ones: 1 s, 2 s, 4 s and so on.
+// wait returns the delay before the next attempt: 1 s, 2 s, 4 s and so on.
 func (u *unsealing) wait() time.Duration {
 	return min(time.Duration(math.Exp2(float64(min(u.wrong, 10)-1))*float64(time.Second)), mostUnsealWait)
 }

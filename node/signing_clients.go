@@ -5,7 +5,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client/objects"
 )
 
-// serveClients collects what the parts of a node do for PKCS#11 clients.
+// serveClients registers the handlers for PKCS#11 clients.
 func (m *Member) serveClients() {
 	m.objects = objects.New(m.host, objects.Around{Slots: m.Slots, Keys: m.Keys, Clients: m.Signing, Answers: m.Peers.Answers, CatchUp: m.CatchUp,
 		Changed: m.Apps.KeysChanged})

@@ -21,7 +21,7 @@ func (m *Member) Unsaved(ctx context.Context, slot string) backups.Unsaved {
 		brief, cancel := context.WithTimeout(ctx, glanceMost)
 		m.host.Go(func() {
 			defer cancel()
-			_ = m.Keys.Look(brief, slot) // else the last list has to do
+			_ = m.Keys.Look(brief, slot) // on error, the previous list is used
 		})
 		<-brief.Done()
 	}
@@ -39,7 +39,8 @@ func (m *Member) Deactivate(ctx context.Context, actor cluster.Actor, slot strin
 			err = m.Backups.Save(saving, actor, slot)
 		}
 		if err != nil {
-			return backups.Unsaved{}, acts.Refuse("slot %q is still active, because its keys were not backed up: %w. Try again, or deactivate the slot without a backup", slot, err)
+			return backups.Unsaved{}, acts.Refuse("slot %q is still active, because its keys were not backed up: %w. "+
+				"Try again, or deactivate the slot without a backup", slot, err)
 		}
 	} else if backUp {
 		if u := m.Backups.Unsaved(slot); len(u.Keys) > 0 {

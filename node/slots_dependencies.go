@@ -11,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// aroundSlots is what slots get of this node.
 func aroundSlots(m *Member) slots.Around {
 	return slots.Around{Module: m.node.module, Sealer: m.node.sealer, Identity: m.Identity, Keys: slotKeys{m},
 		Wrapping: func(ctx context.Context, module, serial string) cluster.Wrapping {
@@ -23,7 +22,7 @@ func aroundSlots(m *Member) slots.Around {
 		CodeChanged: func(ctx context.Context, slot string) { m.Apps.CodeChanged(ctx, slot) }}
 }
 
-// slotKeys are the keys on the tokens, as slots need them.
+// slotKeys adapts the key inventory for package slots.
 type slotKeys struct{ m *Member }
 
 func (k slotKeys) Look(ctx context.Context, slot string) error { return k.m.Keys.Look(ctx, slot) }
@@ -31,13 +30,12 @@ func (k slotKeys) Look(ctx context.Context, slot string) error { return k.m.Keys
 // DropImports ends imports into a slot that were interrupted.
 func (k slotKeys) DropImports(ctx context.Context, slot string) { k.m.Sync.DropImports(ctx, slot) }
 
-// aroundSync is what the exchange of keys gets of this node.
 func aroundSync(m *Member) keysync.Around {
 	dir := m.node.cfg.Dir
-	return keysync.Around{Dir: dir, Full: func() bool { return full(dir) }, Slots: m.slots, Keys: m.Keys, Peers: m.Peers, Identity: m.Identity, Settings: m.Settings, Apps: m.Apps, MemberKeys: m.Trust.memberKeys, KeyNamed: m.Trust.keyNamed}
+	return keysync.Around{Dir: dir, Full: func() bool { return full(dir) }, Slots: m.slots, Keys: m.Keys, Peers: m.Peers,
+		Identity: m.Identity, Settings: m.Settings, Apps: m.Apps, MemberKeys: m.Trust.memberKeys, KeyNamed: m.Trust.keyNamed}
 }
 
-// aroundModules is what the PKCS#11 modules get of this node.
 func aroundModules(m *Member) modules.Around {
 	n := m.node
 	around := modules.Around{All: n.running, Module: n.module, Health: n.ModuleHealth, Version: n.cfg.Version, Slots: m.Slots, Identity: m.Identity,
@@ -48,14 +46,12 @@ func aroundModules(m *Member) modules.Around {
 	return around
 }
 
-// aroundBackups is what backups get of this node.
 func aroundBackups(m *Member) backups.Around {
 	cfg, id := m.node.cfg, m.Identity
 	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: m.node.current().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
 		Signer: id.Signer, Certificates: id.certified, Admin: id.adminToken, AdminSecrets: id.secrets, Reattest: m.Slots.Reattest}
 }
 
-// aroundRestores is what restores get of this node.
 func aroundRestores(m *Member) restore.Around {
 	return restore.Around{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
 		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp, Learn: m.Backups.Learn}

@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// openSlots are the slots of this node for those that create keys in them.
+// openSlots adapts the node's slots for the packages that create keys in them.
 type openSlots struct{ m *Member }
 
 func (s openSlots) Token(label string) (*hsm.Token, error)       { return s.m.Slots.Token(label) }

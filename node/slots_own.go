@@ -7,12 +7,12 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// ownSlots are the slots of this node, as keys and their exchange need them.
+// ownSlots is the view of this node's slots that the key inventory and key sync use.
 type ownSlots interface {
 	Here() []slots.View
 	Active() []string // labels of those that are open
 	IsOpen(label string) bool
-	Opened(label string) (there, open bool) // whether the node has a token in it, and somebody has opened that
+	Opened(label string) (there, open bool) // whether the node has a token in it, and that was activated
 	Token(label string) (*hsm.Token, error) // of an open slot
 	Module(label string) (*hsm.Module, error)
 	MayRename(ctx context.Context, label string) error
