@@ -1,5 +1,5 @@
-// Package acts is what all parts of a node share: how they see the node, how an act is recorded before it runs, and jobs that go on
-// without the browser.
+// Package acts provides the services that all parts of a node share: access to the node, the recording of actions in the audit
+// log, and background jobs.
 package acts
 
 import (
@@ -16,18 +16,17 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Recorder records what people and nodes do with an HSM: authorized and written to the audit trail before it
-// runs, and its result after.
+// A Recorder authorizes each action on an HSM and writes it to the audit log before it runs, and its result afterwards.
 type Recorder struct {
 	h *Host
 
 	mu  sync.Mutex
-	own map[string]*cluster.EndAct // acts of this process, until the cluster knows how they ended; nil: they run
+	own map[string]*cluster.EndAct // acts of this process whose end the cluster may not know; nil while running
 }
 
 func newActs(h *Host) *Recorder { return &Recorder{h: h, own: map[string]*cluster.EndAct{}} }
 
-// An Act is one such action. Its name and object are what the audit log shows.
+// An Act is an audited action. The audit log shows its name and object.
 type Act struct {
 	Actor      cluster.Actor
 	Permission cluster.Permission
@@ -35,48 +34,47 @@ type Act struct {
 	Object     string // "slot/payments"
 	Detail     string
 
-	Kinds  []string       // of the keys that it is about: what the slot is for says whether that may be
-	Key    cluster.ActKey // that gets a certificate, or goes into escrow
-	Signer string         // slot with whose CA key it signs, where that is not the key itself
+	Kinds  []string       // the kinds of its keys, which the slot's purpose must allow
+	Key    cluster.ActKey // the key that gets a certificate, or goes into escrow
+	Signer string         // the slot of the signing CA key, unless the key signs itself
 	Escrow string         // fingerprint of the master escrow key for which it wraps a key
 
-	Renamed cluster.KeyNames // that a key gets
+	Renamed cluster.KeyNames // the new names of a key
 
 	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
-	Outcome    string // what the record of its success says; unlike Detail, approvals do not cover it
+	Outcome    string // the detail of the success record; unlike Detail, approvals do not cover it
 }
 
-// slot is the label of the slot that the act is about, "" where it is not about one.
+// slot returns the label of the act's slot, or "".
 func (a Act) slot() string {
-	label, _ := strings.CutPrefix(a.Object, "slot/")
-	if label == a.Object {
-		return ""
+	if label, ok := strings.CutPrefix(a.Object, "slot/"); ok {
+		return label
 	}
-	return label
+	return ""
 }
 
-// A refusal is an error that means: nothing was done, because it may not or cannot be. It is recorded
-// as such; all other errors count as failures.
+// A refusal is an error after which nothing was done, because it is not allowed or not possible. Other errors are recorded as failures.
 type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
 func Refuse(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
-// Refusing makes an error a refusal.
+// Refusing marks an error as a refusal.
 func Refusing(err error) error { return refusal{err} }
 
-// AskFor asks for the approval of an act that a job is about to begin, where a policy wants that, so that its author is told
-// at once. begin is as it will be, but for its id.
+// AskFor requests approval, if a policy requires it, for an act that a job is about to begin, so that the requester learns of
+// it at once. begin must equal the later record, except for its ID.
 func (a *Recorder) AskFor(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct) error {
 	begin.ID = cluster.NewID()
 	a.h.State().Spare(begin)
 	return a.h.Cluster.Ask(ctx, begin, actor)
 }
 
-// Begin is the first record of an act.
+// Begin returns the first record of an act.
 func (a Act) Begin(id string) *cluster.BeginAct {
-	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(), Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed}
+	begin := &cluster.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
+		Kinds: cluster.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed}
 	if a.Key.Fingerprint != "" {
 		begin.Keys = cluster.ListOf(a.Key)
 	}
@@ -87,10 +85,10 @@ func (a Act) Begin(id string) *cluster.BeginAct {
 	return begin
 }
 
-// mostWhole bounds the whole detail of an act that those who approve it can read.
+// mostWhole limits the unabridged detail that approvers can read.
 const mostWhole = 30_000
 
-// Do runs f between the two records of an act. Without the first there is no act.
+// Do runs f between the two records of an act. If the first cannot be written, f does not run.
 func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
 	if act.Unabridged && len(act.Detail) > mostWhole && a.needsApproval(act) {
 		return Refuse("nothing was done: describing this takes %d bytes, and approvers can be shown %d. Use fewer or shorter names", len(act.Detail), mostWhole)
@@ -98,14 +96,14 @@ func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
 	return a.run(ctx, act.Actor, act.Begin(""), act.Outcome, f)
 }
 
-// needsApproval reports whether others must approve an act, under its own policy or for what it amounts to.
+// needsApproval reports whether an act needs approval, under its own policy or because of its effects.
 func (a *Recorder) needsApproval(act Act) bool {
 	s, begin := a.h.State(), act.Begin("")
 	s.Spare(begin)
 	return s.NeedsApproval(begin, act.Actor, a.h.Name(), time.Now())
 }
 
-// DoAs is do for an act that says more of itself than a line. What a member's program does not know of that is left out.
+// DoAs is Do for an act with a prepared first record. Fields that a member's program does not know are omitted.
 func (a *Recorder) DoAs(ctx context.Context, actor cluster.Actor, begin *cluster.BeginAct, f func() error) error {
 	return a.run(ctx, actor, begin, "", f)
 }
@@ -117,14 +115,15 @@ func (a *Recorder) run(ctx context.Context, actor cluster.Actor, begin *cluster.
 	id := a.begin()
 	begin.ID = id
 	a.h.State().Spare(begin)
-	if _, err := a.h.Cluster.Apply(ctx, begin, actor); err != nil && !errors.Is(err, cluster.Behind) { // then it is recorded, and this node sees that a moment later
-		if errors.Is(err, cluster.Uncertain) { // what is uncertain is the record alone
+	// After cluster.Behind the act is recorded, and this node sees that a moment later.
+	if _, err := a.h.Cluster.Apply(ctx, begin, actor); err != nil && !errors.Is(err, cluster.Behind) {
+		if errors.Is(err, cluster.Uncertain) { // only the record is uncertain
 			err = &cluster.Error{Code: cluster.NoLeader, Message: "the cluster lost its leader while the action was being recorded: try again"}
 		}
-		if !errors.Is(err, cluster.NeedsApproval) { // which says so
+		if !errors.Is(err, cluster.NeedsApproval) { // that error says it already
 			err = fmt.Errorf("nothing was done: %w", err)
 		}
-		a.ended(id, "", err) // it may stand in the trail all the same
+		a.ended(id, "", err) // the first record may be in the log anyway
 		return err
 	}
 	err := f()
@@ -132,7 +131,7 @@ func (a *Recorder) run(ctx context.Context, actor cluster.Actor, begin *cluster.
 	return err
 }
 
-// begin takes note of an act of this process.
+// begin registers a running act and returns its ID.
 func (a *Recorder) begin() (id string) {
 	id = cluster.NewID()
 	a.mu.Lock()
@@ -141,7 +140,7 @@ func (a *Recorder) begin() (id string) {
 	return id
 }
 
-// ended takes note of how an act ended, for as long as the cluster may not know.
+// ended remembers the result of an act until the cluster has it.
 func (a *Recorder) ended(id, outcome string, err error) *cluster.EndAct {
 	end := &cluster.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome)}
 	if err != nil {
@@ -164,18 +163,17 @@ func (a *Recorder) end(id string, actor cluster.Actor, outcome string, err error
 }
 
 func resultOf(err error) string {
-	if err == nil {
+	switch {
+	case err == nil:
 		return cluster.Done
-	}
-	if _, ok := errors.AsType[refusal](err); ok {
+	case IsRefusal(err):
 		return cluster.Refused
 	}
 	return cluster.Failed
 }
 
-// DoLocally is do for what a node must be able to do without a quorum, such as opening a slot. Where
-// nothing can be replicated, the act is authorized by the state that this node has, and recorded in the
-// outbox before it runs.
+// DoLocally is Do for acts that must work without a quorum, such as opening a slot. Without one, the act is authorized
+// against the local state, and recorded in the outbox before it runs.
 func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error {
 	if err := a.h.Member(); err != nil {
 		return err
@@ -209,15 +207,14 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	return err
 }
 
-// Note records something that happened on this node and changes nothing replicated: a log-in, a part of a
-// code that came in. act is one of cluster.Note...; object and detail must hold no secret. Where the
-// cluster cannot take it now, it waits in the outbox, with the time; the error is of the disk, or of a note
-// that is not valid.
+// Note records an event that changes no replicated state, such as a login or the arrival of a share. act is one of
+// cluster.Note...; object and detail must hold no secret. If the cluster cannot accept the note now, it waits in the outbox,
+// with its time. An error means that the note is invalid or cannot be stored.
 func (a *Recorder) Note(ctx context.Context, actor cluster.Actor, act, object, result, detail string) error {
 	n := &cluster.RecordNote{Actor: actor, Act: act, Object: Line(object), Result: result, Detail: Line(detail)}
 	at := time.Now().UTC()
 	var err error = cluster.NoLeader
-	if a.h.Cluster.Status().Quorum && a.h.Removed().IsZero() { // one that was removed sees the leader for a moment more
+	if a.h.Cluster.Status().Quorum && a.h.Removed().IsZero() { // a removed node briefly still sees the leader
 		if _, err = a.h.Cluster.Apply(ctx, n, a.h.Self()); err == nil || errors.Is(err, cluster.Behind) {
 			return nil
 		}
@@ -229,18 +226,18 @@ func (a *Recorder) Note(ctx context.Context, actor cluster.Actor, act, object, r
 	return a.keep(waiting{Note: n, Actor: a.h.Self()})
 }
 
-// Line makes a text fit for one line of the audit trail.
+// Line sanitizes and truncates s for one line of the audit log.
 func Line(s string) string { return cleaned(s, 480) }
 
-// cleaned is s without what cannot be printed, and its beginning where it has more than so many bytes.
-func cleaned(s string, most int) string {
+// cleaned replaces unprintable characters with spaces, and truncates s after limit bytes.
+func cleaned(s string, limit int) string {
 	out := make([]rune, 0, len(s))
 	size := 0
 	for _, r := range s {
 		if !unicode.IsPrint(r) {
 			r = ' '
 		}
-		if size += utf8.RuneLen(r); size > most {
+		if size += utf8.RuneLen(r); size > limit {
 			return string(out) + "…"
 		}
 		out = append(out, r)
@@ -248,8 +245,7 @@ func cleaned(s string, most int) string {
 	return string(out)
 }
 
-// IsRefusal reports whether an error means that nothing was done, because what was asked for may not or
-// cannot be; its text is for the person who asked.
+// IsRefusal reports whether err means that nothing was done, because it is not allowed or not possible. Its text is for the user.
 func IsRefusal(err error) bool {
 	_, ok := errors.AsType[refusal](err)
 	return ok

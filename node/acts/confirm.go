@@ -4,12 +4,12 @@ import (
 	"strings"
 )
 
-// Unconfirmed refuses what does more than its author may know, until a request says that they do. Nothing was done.
+// Unconfirmed is the refusal of an action with consequences that the request must confirm first. Nothing was done.
 type Unconfirmed struct{ Needs []Confirmation }
 
-// A Confirmation is one thing to know, and the field of the request that says so.
+// A Confirmation is one consequence, and the request field that confirms it.
 type Confirmation struct {
-	Field string // as JSON has it
+	Field string // the JSON name
 	Text  string // a sentence without its full stop
 }
 
@@ -28,7 +28,7 @@ func (u *Unconfirmed) Unless(given bool, field, text string) {
 	}
 }
 
-// Refusal is an error where something has to be confirmed.
+// Refusal returns a refusal if a confirmation is missing, or nil.
 func (u *Unconfirmed) Refusal() error {
 	if len(u.Needs) == 0 {
 		return nil

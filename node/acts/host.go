@@ -10,19 +10,19 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A Host is the node as its parts see it: what all of them need.
+// A Host holds the services that all parts of a node use.
 type Host struct {
 	Node    string // its name
 	Cluster Replica
 	Store   *store.Store
 	Log     *slog.Logger
 
-	Now     func() time.Time                             // by which the node signs and judges
+	Now     func() time.Time                             // the clock for signatures and validity checks
 	Fault   func(step string)                            // around steps that change something; tests end the process there
 	Write   func(place string, write func() error) error // around each write to a disk or a token
 	Removed func() time.Time                             // when the node learned that it was removed from its cluster; zero while it is a member
-	Member  func() error                                 // refuses what a removed node no longer does
-	Go      func(task func())                            // runs something that ends with the node
+	Member  func() error                                 // fails once the node was removed
+	Go      func(task func())                            // starts a task that ends with the node
 
 	Acts    *Recorder
 	Jobs    *Jobs
@@ -35,22 +35,21 @@ func NewHost(h Host) *Host {
 	return &h
 }
 
-// Name is the node's name.
+// Name returns the node's name.
 func (h *Host) Name() string { return h.Node }
 
-// State is the replicated state as this node knows it.
+// State returns this node's copy of the replicated state.
 func (h *Host) State() *cluster.State { return h.Cluster.State() }
 
-// Self is the node as the author of what it does without a person.
+// Self returns the actor for the node's automatic actions.
 func (h *Host) Self() cluster.Actor { return cluster.Actor{Kind: cluster.ByNode, Name: h.Node} }
 
-// NoSlot is the error where this node has no token in a slot.
+// NoSlot returns the error for a slot in which this node has no token.
 func (h *Host) NoSlot(label string) error {
 	return Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q on node %s", label, h.Node)})
 }
 
-// A Replica is a node's part in what the cluster agrees on: a *cluster.Cluster. Where many nodes are simulated in one
-// process, they share one.
+// A Replica gives access to the replicated state. It is a *cluster.Cluster; simulated nodes in one process share one.
 type Replica interface {
 	State() *cluster.State
 	Watch() (*cluster.State, <-chan struct{})

@@ -11,8 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// Jobs are what takes longer than a person waits for a page: each has progress, a log and an end, and
-// goes on when the browser is closed.
+// Jobs runs long operations in the background. Each has progress, a log and a result, and outlives its request.
 type Jobs struct {
 	h      *Host
 	ctx    context.Context
@@ -34,7 +33,7 @@ type Job struct {
 	Ended  time.Time     `json:"ended,omitzero"`   // zero while it is running
 	Done   int           `json:"done"`             // how many of Total are finished
 	Total  int           `json:"total"`            // the number of keys or tokens to work on
-	Log    []JobLine     `json:"log"`              // progress messages, for people
+	Log    []JobLine     `json:"log"`              // progress messages, for display
 	Error  string        `json:"error,omitempty"`  // why it failed
 	Result string        `json:"result,omitempty"` // SHA-256 of the package that it has created or imported
 	Report *ImportReport `json:"report,omitempty"` // for an import: the result for each key
@@ -47,7 +46,7 @@ type Job struct {
 	done chan struct{}
 }
 
-// Work is what a job does: its Kind, or "restore" or "recover" for the import of keys from a backup or from escrow.
+// Work returns the job's Kind, or "restore" or "recover" for an import from a backup or from escrow.
 func (j Job) Work() string {
 	switch j.From {
 	case "backup":
@@ -71,10 +70,9 @@ const (
 	JobFailed  = "failed"
 )
 
-// Limits of jobs.
 const (
 	mostJobLines = 200 // of one job's log
-	mostJobs     = 200 // that are remembered
+	mostJobs     = 200 // that are stored
 )
 
 func newJobs(h *Host) *Jobs {
@@ -82,7 +80,7 @@ func newJobs(h *Host) *Jobs {
 	return &Jobs{h: h, ctx: ctx, cancel: cancel, running: map[string]*Job{}}
 }
 
-// Stop ends the jobs that run, and waits for none.
+// Stop cancels the running jobs without waiting for them.
 func (j *Jobs) Stop() { j.cancel() }
 
 func (j *Jobs) Close() {
@@ -144,7 +142,7 @@ func (j *Jobs) On(object string) (Job, bool) {
 	return Job{}, false
 }
 
-// Progress is how a job tells how far it is.
+// A Progress lets a job report its progress.
 type Progress struct {
 	jobs *Jobs
 	job  *Job
@@ -171,21 +169,20 @@ func (p *Progress) Result(digest string) {
 	p.job.Result = digest
 }
 
-// Report shows how an import stands. The job may go on writing its own copy.
+// Report publishes the current state of an import. The job may continue to write its own copy.
 func (p *Progress) Report(r ImportReport) {
 	p.jobs.mu.Lock()
 	defer p.jobs.mu.Unlock()
 	p.job.Report = &r
 }
 
-// Openings shows how an activation stands.
+// Openings publishes the current state of an activation.
 func (p *Progress) Openings(list []Opening) {
 	p.jobs.mu.Lock()
 	defer p.jobs.mu.Unlock()
 	p.job.Openings = list
 }
 
-// forget drops the oldest jobs.
 func (j *Jobs) forget() {
 	if err := j.h.Store.Keep(store.Jobs, mostJobs); err != nil {
 		j.h.Log.Error("the oldest jobs cannot be forgotten", "error", err)
@@ -194,7 +191,7 @@ func (j *Jobs) forget() {
 
 // List returns the jobs, the newest first.
 func (j *Jobs) List() ([]Job, error) {
-	// What runs is looked at first: a job that ends meanwhile is in the store by then.
+	// Read the running jobs first: one that ends meanwhile is in the store by then.
 	var running []Job
 	j.mu.Lock()
 	for _, job := range j.running {
@@ -225,7 +222,7 @@ func (j *Jobs) Get(id string) (Job, error) {
 	return Job{}, Refusing(&cluster.Error{Code: cluster.NotFound, Message: "this job does not exist; the list keeps only the newest"})
 }
 
-// Wait waits for a job's end, or for ctx, and returns it as it is then. Its error is the job's.
+// Wait waits until the job or ctx ends, and returns the job's state and error.
 func (j *Jobs) Wait(ctx context.Context, job *Job) (Job, error) {
 	select {
 	case <-job.done:
@@ -236,8 +233,7 @@ func (j *Jobs) Wait(ctx context.Context, job *Job) (Job, error) {
 	return *job, job.err
 }
 
-// Await returns a job once it has ended, or as it is when ctx ends before. A ctx that has ended already
-// asks for the job as it is now.
+// Await is Wait for the job with an ID, without the job's error. If ctx is already done, it returns the current state.
 func (j *Jobs) Await(ctx context.Context, id string) (Job, error) {
 	j.mu.Lock()
 	job := j.running[id]
@@ -245,11 +241,6 @@ func (j *Jobs) Await(ctx context.Context, id string) (Job, error) {
 	if job == nil { // a job is stored before it leaves the running ones
 		return j.Get(id)
 	}
-	select {
-	case <-job.done:
-	case <-ctx.Done():
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return *job, nil
+	current, _ := j.Wait(ctx, job)
+	return current, nil
 }

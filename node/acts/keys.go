@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// KeysOf names keys of a node in an act, always in the same order: an approval is of exactly these.
+// KeysOf lists a node's keys for an act. The order is fixed, because an approval covers exactly this list.
 func KeysOf(held cluster.Inventory, prints []string) []cluster.ActKey {
 	list := make([]cluster.ActKey, 0, len(prints))
 	for _, fp := range slices.Sorted(slices.Values(prints)) {

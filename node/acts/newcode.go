@@ -4,10 +4,10 @@ import (
 	"crypto/rand"
 )
 
-// CodeAlphabet is what generated codes are made of: 5 bits a character, none that looks like another.
+// CodeAlphabet is the alphabet of generated codes: 5 bits per character, and no look-alikes.
 const CodeAlphabet = "abcdefghijkmnpqrstuvwxyz23456789"
 
-// NewCode makes a generated code of n characters.
+// NewCode returns a random code of n characters.
 func NewCode(n int) []byte {
 	b := make([]byte, n)
 	rand.Read(b)

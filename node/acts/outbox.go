@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -13,7 +12,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// waiting is a record that waits for a quorum: one of the three.
+// A waiting is a record that waits for a quorum. One of Begin, End and Note is set.
 type waiting struct {
 	Begin *cluster.BeginAct   `json:",omitempty"`
 	End   *cluster.EndAct     `json:",omitempty"`
@@ -21,8 +20,8 @@ type waiting struct {
 	Actor cluster.Actor       // of the act
 }
 
-// command is the node's own word, never one of the actor's: what happened cannot be refused afterwards,
-// because they have lost their account or a policy was made.
+// command returns a command of the node, never of the actor: a past event must not be refused because the actor's
+// account was removed or a policy was added since.
 func (w waiting) command() cluster.Command {
 	if w.Note != nil {
 		return w.Note
@@ -30,11 +29,11 @@ func (w waiting) command() cluster.Command {
 	return &cluster.RecordAct{Actor: w.Actor, Begin: w.Begin, End: w.End}
 }
 
-// maxWaitingNotes bounds the outbox for notes: whoever tries passwords while there is no quorum must not
-// fill the disk. Acts are not bounded by it; they need somebody who is logged in.
+// maxWaitingNotes limits the notes in the outbox, so that password guessing without a quorum cannot fill the disk.
+// Acts are not limited; they require a login.
 const maxWaitingNotes = 10_000
 
-// keep puts a record into the outbox. Keys are sequence numbers, so that the order stays.
+// keep appends a record to the outbox. Keys are sequence numbers, to preserve the order.
 func (a *Recorder) keep(w waiting) error {
 	b, err := json.Marshal(w)
 	if err == nil {
@@ -53,17 +52,14 @@ func (a *Recorder) keep(w waiting) error {
 	return err
 }
 
-func outboxKey(seq uint64) string {
-	s := strconv.FormatUint(seq, 10)
-	return "00000000000000000000"[len(s):] + s
-}
+func outboxKey(seq uint64) string { return fmt.Sprintf("%020d", seq) }
 
-// Flush replicates what waits in the outbox whenever there is a quorum, and ends acts of this node that are still open.
+// Flush replicates the outbox whenever there is a quorum, and ends acts of this node that are still open.
 func (a *Recorder) Flush(ctx context.Context) {
 	for {
 		s, changed := a.h.Cluster.Watch()
 		if a.h.Cluster.Status().Quorum && s.Cluster.ID != "" {
-			changed = nil // what comes from now on can wait
+			changed = nil // later changes can wait for the timer
 			err := a.flushOnce(ctx)
 			a.h.Overdue.Tried(DueAudit, "", err)
 			if err != nil {
@@ -101,7 +97,7 @@ func (a *Recorder) flushOnce(ctx context.Context) error {
 	return nil
 }
 
-// over are the acts of this process that have ended.
+// over returns the IDs of the acts of this process that have ended.
 func (a *Recorder) over() (ids []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -113,7 +109,7 @@ func (a *Recorder) over() (ids []string) {
 	return ids
 }
 
-// howEnded tells how an act of this node ended that is open in the trail, unless it runs.
+// howEnded returns the end record for an act of this node that is open in the audit log, unless it is still running.
 func (a *Recorder) howEnded(id string) (end *cluster.EndAct, runs bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -125,34 +121,31 @@ func (a *Recorder) howEnded(id string) (end *cluster.EndAct, runs bool) {
 }
 
 func (a *Recorder) flushOutbox(ctx context.Context) error {
-	type entry struct {
-		key string
-		w   waiting
-	}
-	var entries []entry
+	var keys []string
 	err := a.h.Store.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(store.Outbox).ForEach(func(k, _ []byte) error {
-			entries = append(entries, entry{key: string(k)})
+			keys = append(keys, string(k))
 			return nil
 		})
 	})
 	if err != nil {
 		return err
 	}
-	for _, e := range entries {
-		if e.w, err = store.Get[waiting](a.h.Store, store.Outbox, e.key); err != nil {
+	for _, key := range keys {
+		w, err := store.Get[waiting](a.h.Store, store.Outbox, key)
+		if err != nil {
 			return err
 		}
-		_, err := a.h.Cluster.Apply(ctx, e.w.command(), a.h.Self())
+		_, err = a.h.Cluster.Apply(ctx, w.command(), a.h.Self())
 		switch {
 		case err == nil, errors.Is(err, cluster.Conflict), errors.Is(err, cluster.NotFound):
 			// recorded now, or before
 		case errors.Is(err, cluster.Invalid), errors.Is(err, cluster.Denied):
-			a.h.Log.Error("a record in the outbox cannot be taken and is given up", "record", e.w.command().Kind(), "error", err)
+			a.h.Log.Error("a record in the outbox cannot be taken and is given up", "record", w.command().Kind(), "error", err)
 		default:
 			return err
 		}
-		if err := a.h.Store.Drop(store.Outbox, e.key); err != nil {
+		if err := a.h.Store.Drop(store.Outbox, key); err != nil {
 			return err
 		}
 	}

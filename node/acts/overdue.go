@@ -11,8 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Overdue is what a node could not find out, or could not tell the cluster, for longer than a moment: until it can, all
-// nodes go by what was before.
+// Overdue describes a check or a report to the cluster that keeps failing on a node. Meanwhile all nodes use the last known state.
 type Overdue struct {
 	What  string    `json:"what"`           // DueKeys, ...
 	Name  string    `json:"name,omitempty"` // of the slot or the application
@@ -21,40 +20,39 @@ type Overdue struct {
 	Cause string    `json:"cause"` // ByHSM, ...
 }
 
-// What can be overdue.
+// Values of Overdue.What.
 const (
 	DueKeys     = "keys"        // which keys are on the token of a slot
 	DueSlot     = "slot"        // the state of a slot
 	DueAudit    = "audit"       // entries for the audit log
-	DueApp      = "application" // how a restart went
+	DueApp      = "application" // the result of a restart
 	DueReceipts = "receipts"
 	DueMark     = "mark" // whether keys that are gone from a token were deleted
 )
 
-// What keeps it.
+// Values of Overdue.Cause.
 const (
-	CauseHSM      = "hsm"      // the module does not answer, or with an error
+	CauseHSM      = "hsm"      // the module does not answer, or returns an error
 	CauseCluster  = "cluster"  // the cluster refuses it
 	CauseMajority = "majority" // the node sees no majority, or lags behind
-	CauseNode     = "node"     // something of the node itself, as its disk
+	CauseNode     = "node"     // a local problem, such as the disk
 )
 
-// A due says what is overdue.
 type due struct{ what, name string }
 
-// OverdueList are those of a node. The zero value is ready.
+// An OverdueList tracks the overdue reports of a node. The zero value is ready to use.
 type OverdueList struct {
 	mu   sync.Mutex
 	list map[due]Overdue
 }
 
-// Tried notes how a try went to find something out and to tell it. What was not done for a good reason is not overdue.
+// Tried records the result of an attempt to check and report something. A refusal does not count as overdue.
 func (o *OverdueList) Tried(what, name string, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	key := due{what, name}
 	switch {
-	case errors.Is(err, context.Canceled): // nobody waited for the end
+	case errors.Is(err, context.Canceled): // the caller gave up
 		return
 	case err == nil || IsRefusal(err):
 		delete(o.list, key)
@@ -70,7 +68,6 @@ func (o *OverdueList) Tried(what, name string, err error) {
 	o.list[key] = now
 }
 
-// causeOf tells what keeps a report.
 func causeOf(what string, err error) string {
 	e, ok := errors.AsType[*cluster.Error](err)
 	switch {
@@ -84,7 +81,7 @@ func causeOf(what string, err error) string {
 	return CauseCluster
 }
 
-// All lists everything, also what began a moment ago.
+// All returns all entries, including recent ones.
 func (o *OverdueList) All() []Overdue {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -35,14 +35,14 @@ type Opening struct {
 	// Result is Opened, Waits (for more custodians), Changed (the code or the custodians, as requested), NotOpened or Unreachable
 	// (nothing was sent).
 	Result string `json:"result"`
-	Detail string `json:"detail,omitempty"` // an explanation, for people
+	Detail string `json:"detail,omitempty"` // an explanation, for display
 }
 
 // Results of an Opening.
 const (
 	Opened      = "opened"
 	Waits       = "waits"       // for more custodians
-	Changed     = "changed"     // a code or custodians, as somebody asked for
+	Changed     = "changed"     // a code or custodians, as requested
 	NotOpened   = "refused"     // Detail says why
 	Unreachable = "unreachable" // nothing was sent
 )

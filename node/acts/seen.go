@@ -7,18 +7,17 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Seen is what this node knows of another from asking it.
+// Seen holds the result of this node's health checks of another node.
 type Seen struct {
 	Answers bool
-	Apart   bool      // it is of another generation of the cluster
+	Apart   bool      // it belongs to another generation of the cluster
 	Last    time.Time // when it last answered; zero: not since this node started
 	Error   string    // why it does not
 	Health  Health
 	Clock   Clock // when it last answered
 }
 
-// Uptime is how long the daemon of the node had been running when it last answered. It is not known of a node that is offline or runs
-// an older version.
+// Uptime returns the uptime of the node's daemon at its last answer. It is unknown if the node is offline or runs an older version.
 func (s Seen) Uptime() (d time.Duration, known bool) {
 	if !s.Answers || s.Health.Uptime <= 0 {
 		return 0, false
@@ -26,7 +25,7 @@ func (s Seen) Uptime() (d time.Duration, known bool) {
 	return s.Health.Uptime, true
 }
 
-// Health is what a node says when another asks how it is.
+// Health is a node's answer to a health check.
 type Health struct {
 	Node       string    `json:"node"`
 	Version    string    `json:"version"`
@@ -36,7 +35,7 @@ type Health struct {
 	Index      uint64    `json:"index"` // of its state
 	Modules    []string  `json:"modules_down,omitempty"`
 	Sees       []string  `json:"sees,omitempty"`      // other nodes that answer it
-	DiskFull   bool      `json:"disk_full,omitempty"` // there is no room for what it has to keep
+	DiskFull   bool      `json:"disk_full,omitempty"` // there is no room for its data
 	Notifies   bool      `json:"notifies,omitempty"`  // its configuration has recipients
 
 	Uptime time.Duration `json:"uptime,omitempty"` // a duration, because clocks differ
@@ -46,12 +45,12 @@ type Health struct {
 	Needs []ShareNeed `json:"needs,omitempty"` // what it waits for from custodians
 
 	Overdue  []Overdue      `json:"overdue,omitempty"`
-	Unlisted map[string]int `json:"unlisted,omitempty"` // by slot: keys that are more than the cluster can list
+	Unlisted map[string]int `json:"unlisted,omitempty"` // by slot: the number of keys beyond the cluster's limit
 
-	Findings *Findings `json:"findings,omitempty"` // nil: it has not looked yet, or runs an older version
+	Findings *Findings `json:"findings,omitempty"` // nil if it has not checked yet, or runs an older version
 }
 
-// Findings are the problems that only a node itself can know of.
+// Findings are the problems that only a node itself can detect.
 type Findings struct {
 	List []Finding `json:"list,omitempty"` // the most urgent first
 	More int       `json:"more,omitempty"` // how many are left out
@@ -70,7 +69,7 @@ type Finding struct {
 	Action   string `json:"action,omitempty"`
 }
 
-// A ShareNeed is what a node waits for from custodians. It says how many have come, and never who.
+// A ShareNeed describes the shares that a node needs from custodians. It counts those that were entered, and names no custodian.
 type ShareNeed struct {
 	Slot      string    `json:"slot"`
 	Purpose   string    `json:"purpose"`
@@ -79,7 +78,7 @@ type ShareNeed struct {
 	Have      int       `json:"have"`
 	Threshold int       `json:"threshold"`
 	Until     time.Time `json:"until,omitzero"`   // when the shares that were entered are discarded
-	Detail    string    `json:"detail,omitempty"` // what was asked for, for people
+	Detail    string    `json:"detail,omitempty"` // the request, for display
 	By        string    `json:"by,omitempty"`     // who asked
 }
 
@@ -87,16 +86,16 @@ type ShareNeed struct {
 type Clock struct {
 	Known  bool
 	Ahead  time.Duration // how far it is ahead of this node's; negative: behind
-	Within time.Duration // the true difference is no further from Ahead than that
+	Within time.Duration // the margin of error of Ahead
 }
 
-// Past reports whether the clocks are surely further apart than a limit.
+// Past reports whether the clocks certainly differ by more than limit.
 func (c Clock) Past(limit time.Duration) bool { return c.Known && c.Ahead.Abs()-c.Within > limit }
 
-// Agrees reports whether no difference can be seen, or none that matters to people.
+// Agrees reports whether the difference is within the margin of error, or negligible.
 func (c Clock) Agrees() bool { return c.Known && c.Ahead.Abs() <= max(c.Within, 100*time.Millisecond) }
 
-// String is how people say it: "45 s ahead", "0.3 s behind".
+// String formats the difference: "45 s ahead", "0.3 s behind".
 func (c Clock) String() string {
 	word := "ahead"
 	if c.Ahead < 0 {
@@ -114,7 +113,7 @@ func (c Clock) String() string {
 	return fmt.Sprintf("%s %s", d.Round(time.Second), word)
 }
 
-// Of says of whose clock c is, and what that is compared with.
+// Of returns a sentence that compares the clock of name with that of here.
 func (c Clock) Of(name, here string) string {
 	what := "ahead of"
 	if c.Ahead < 0 {

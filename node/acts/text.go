@@ -10,21 +10,16 @@ import (
 // Plural is a number of things, in words.
 func Plural(n int, noun string) string { return text.Plural(n, noun) }
 
-// DigestHex is the SHA-256 of b.
+// DigestHex returns the SHA-256 of b in hexadecimal.
 func DigestHex(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
 }
 
-// Short is enough of a fingerprint to tell it from others.
-func Short(fp string) string {
-	if len(fp) > 16 {
-		fp = fp[:16]
-	}
-	return fp
-}
+// Short abbreviates a fingerprint.
+func Short(fp string) string { return fp[:min(len(fp), 16)] }
 
-// Clipped is enough of a text to recognize it.
+// Clipped truncates s to a length that is enough to recognize it.
 func Clipped(s string) string { return Clip(s, 60) }
 
 // Clip cuts s after limit bytes, and then appends three dots.

@@ -1,4 +1,4 @@
-// Package approvals shows what waits for the approval of others, takes their word, and keeps the policies that ask for it.
+// Package approvals lists the requests for approval, records the decisions of approvers, and manages policies.
 package approvals
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/node/people"
 )
 
-// Approvals are the acts that wait for people other than who wants them, and the policies that say so.
+// Approvals manages the requests for approval, and the policies that require them.
 type Approvals struct {
 	h        *acts.Host
 	passkeys *people.Passkeys
@@ -34,7 +34,7 @@ type View struct {
 	Hash    string                `json:"hash"`              // identifies the exact action that is approved
 	Act     string                `json:"act"`               // the kind of action, such as "node.remove"
 	Object  string                `json:"object"`            // what it is about, such as "node/node2"
-	Detail  string                `json:"detail,omitempty"`  // the action, for people
+	Detail  string                `json:"detail,omitempty"`  // the action, for display
 	Exactly string                `json:"exactly,omitempty"` // the command as indented JSON, without password hashes
 	Keys    []Key                 `json:"keys,omitempty"`    // the keys that the action names
 	Reaches []Key                 `json:"reaches,omitempty"` // if it names no keys, those that it would affect now; not in lists
@@ -49,7 +49,7 @@ type View struct {
 	Votes   []cluster.Vote        `json:"votes"`            // the approvals that were given
 	Void    []string              `json:"void,omitempty"`   // accounts whose approval no longer counts
 	Ended   time.Time             `json:"ended,omitzero"`   // when it was used, rejected or withdrawn, or has failed
-	Result  string                `json:"result,omitempty"` // how it ended, for people
+	Result  string                `json:"result,omitempty"` // how it ended, for display
 
 	From     []string              `json:"from,omitempty"`     // the slots that its keys come from
 	Requires []cluster.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
@@ -67,7 +67,7 @@ type View struct {
 	MayReject bool `json:"may_reject"` // whether the caller can reject it, even if it is outdated
 }
 
-// Ready tells whether an act on an HSM waits only for its asker to do it again.
+// Ready reports whether an act on an HSM waits only for its requester to repeat it.
 func (v View) Ready() bool {
 	return v.State == cluster.ApprovalWaiting && v.Repeats && !v.Outdated && v.Needs > 0 && v.Has >= v.Needs
 }
@@ -75,7 +75,7 @@ func (v View) Ready() bool {
 // IsVoid reports whether the approval of an account does not count any more.
 func (v View) IsVoid(account string) bool { return slices.Contains(v.Void, account) }
 
-// List returns all requests that are remembered, the newest first.
+// List returns all stored requests, the newest first.
 func (a *Approvals) List(actor cluster.Actor) []View {
 	s, now := a.h.State(), time.Now()
 	list := []View{}
@@ -107,8 +107,8 @@ func (a *Approvals) Get(actor cluster.Actor, id string) (View, error) {
 	return v, nil
 }
 
-// explained is a request with its keys and, while it waits, its reasons and consequences. For one that has ended they would be
-// those of another State than the approvers saw.
+// explained returns the view of a request with its keys and, while it waits, its reasons and consequences. For one that has
+// ended they would come from another State than the approvers saw.
 func explained(s *cluster.State, a cluster.Approval, actor cluster.Actor, node string, now time.Time) View {
 	v := viewApproval(s, a, actor, node, now)
 	v.Approved = v.Ready()
@@ -128,7 +128,7 @@ func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: a.Result, Repeats: a.Repeats(),
 		Owned: s.AskedBy(a, actor, node)}
 	v.Mine = v.Owned && a.Asker.Token == actor.Token
-	if v.Repeats { // what it is stands in its lines, and its keys
+	if v.Repeats { // its detail and keys describe it
 		v.Exactly = ""
 	}
 	if v.Votes == nil {
@@ -139,7 +139,8 @@ func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 			v.Void = append(v.Void, vote.Account)
 		}
 	}
-	v.Voted = actor.Kind == cluster.ByAccount && !v.IsVoid(actor.Name) && slices.ContainsFunc(a.Votes, func(vote cluster.Vote) bool { return vote.Account == actor.Name })
+	v.Voted = actor.Kind == cluster.ByAccount && !v.IsVoid(actor.Name) &&
+		slices.ContainsFunc(a.Votes, func(vote cluster.Vote) bool { return vote.Account == actor.Name })
 	v.Has, v.Needs = s.Votes(a)
 	if v.State == cluster.ApprovalWaiting {
 		v.Outdated, v.MayReject = v.Needs > 0 && s.Outdated(a), s.MayDecide(a, actor) == nil
@@ -148,11 +149,11 @@ func viewApproval(s *cluster.State, a cluster.Approval, actor cluster.Actor, nod
 	return v
 }
 
-// WaitFor counts the requests that wait for somebody: for their word, or for them to do what was approved.
+// WaitFor counts the requests that wait for the actor to decide them, or to repeat the approved action.
 func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
 	n := 0
 	for _, a := range s.Approvals {
-		if a.StateAt(now) != cluster.ApprovalWaiting { // every page asks, and the rules of a request take a comparison of States
+		if a.StateAt(now) != cluster.ApprovalWaiting { // every page calls this, and evaluating a request compares States
 			continue
 		}
 		if v := viewApproval(s, a, actor, "", now); v.MayDecide && !v.Voted && !v.Ready() || v.Mine && v.Ready() {
@@ -162,7 +163,7 @@ func WaitFor(s *cluster.State, actor cluster.Actor, now time.Time) int {
 	return n
 }
 
-// exactly shows a command to who has to approve it: all of it but the hashes of passwords and API tokens.
+// exactly returns the command as JSON for approvers, without the hashes of passwords and API tokens.
 func exactly(a cluster.Approval) string {
 	if len(a.Data) == 0 {
 		return ""
@@ -207,7 +208,7 @@ type PolicyView struct {
 	Could int `json:"could_approve"` // how many people could approve, if one of those with the role is the requester
 }
 
-// Spare is how many of those who could approve may be away.
+// Spare returns how many of the possible approvers may be absent.
 func (v PolicyView) Spare() int { return v.Could - v.Needs }
 
 // Policies lists the policies by act.
@@ -220,19 +221,19 @@ func (a *Approvals) Policies() []PolicyView {
 	return list
 }
 
-// SetPolicy makes a policy or changes one. replaces is the version that the actor saw, 0 where there was none,
-// nil for whatever there is; the error is cluster.Changed where that is another one now.
+// SetPolicy creates or changes a policy. replaces is the version that the actor saw, 0 for a new policy, or nil to skip
+// the check. It returns cluster.Changed if the version differs.
 func (a *Approvals) SetPolicy(ctx context.Context, actor cluster.Actor, act string, needs int, role string, replaces *uint64) error {
 	return a.PutPolicy(ctx, actor, &cluster.SetPolicy{Act: act, Needs: needs, Role: role, Replaces: replaces, Signed: a.h.State().Policies[act].Signed})
 }
 
-// PutPolicy is SetPolicy, and says too whether approvals have to be signed with passkeys.
+// PutPolicy is SetPolicy that also sets whether approvals must be signed with passkeys.
 func (a *Approvals) PutPolicy(ctx context.Context, actor cluster.Actor, policy *cluster.SetPolicy) error {
 	_, err := a.h.Cluster.Apply(ctx, policy, actor)
 	return err
 }
 
-// RemovePolicy ends a policy, of the version that the actor saw.
+// RemovePolicy removes a policy. replaces is as for SetPolicy.
 func (a *Approvals) RemovePolicy(ctx context.Context, actor cluster.Actor, act string, replaces *uint64) error {
 	_, err := a.h.Cluster.Apply(ctx, &cluster.RemovePolicy{Act: act, Replaces: replaces}, actor)
 	return err

@@ -12,8 +12,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// What somebody has to see before they approve an act: which keys it is about, and who else can log in as whom.
-
 // A Key is a key that a request for approval is about.
 type Key struct {
 	Slot        string `json:"slot"`
@@ -23,7 +21,7 @@ type Key struct {
 	Arrives     bool   `json:"arrives,omitempty"` // the action is to put it into Slot
 }
 
-// Where says in which slot the key is, or is to be.
+// Where describes the slot that the key is in, or will be put into.
 func (k Key) Where() string {
 	if k.Arrives {
 		return "to be put into slot " + k.Slot
@@ -31,8 +29,7 @@ func (k Key) Where() string {
 	return "slot " + k.Slot
 }
 
-// askedKeys are the keys that a request names, which its hash covers. Where the request has no labels, they are those by
-// which the cluster knows the keys.
+// askedKeys returns the keys that a request names, which its hash covers. Labels that it lacks come from the cluster's records.
 func askedKeys(s *cluster.State, a cluster.Approval) []Key {
 	var list []Key
 	names := func(slot string, prints ...string) {
@@ -55,7 +52,7 @@ func askedKeys(s *cluster.State, a cluster.Approval) []Key {
 		names(c.Slot, c.Keys...)
 	case *cluster.RestoreKeys:
 		names(c.Slot, c.Keys...)
-		for i := range list { // nobody may have it any more but who has removed it
+		for i := range list { // only the node that removed it may still have a record
 			list[i].Label = cmp.Or(list[i].Label, s.Keys[c.Slot][c.Node].Gone[list[i].Fingerprint].Key.Label)
 		}
 	case *cluster.DestroyKey:
@@ -65,12 +62,12 @@ func askedKeys(s *cluster.State, a cluster.Approval) []Key {
 	return list
 }
 
-// reachedKeys are the keys of the slots that a request is about, and of a node the ones that no other has.
+// reachedKeys returns the keys of the slots that a request affects or, for a node, the keys that only it has.
 func reachedKeys(s *cluster.State, a cluster.Approval) []Key {
 	slots := []string{a.Slot}
 	switch c := a.Asks().(type) {
 	case *cluster.PutApp:
-		if c.App.Delivery.Delivers() { // whoever has the code can use all of them
+		if c.App.Delivery.Delivers() { // the code gives access to all of them
 			slots = c.App.Slots
 		}
 	case *cluster.RemoveNode:
@@ -92,13 +89,15 @@ func reachedKeys(s *cluster.State, a cluster.Approval) []Key {
 	return list
 }
 
-// askedNotes say who else can log in to accounts that begin to approve with a request.
+// askedNotes returns warnings about who else can log in to the accounts that a request makes approvers.
 func askedNotes(s *cluster.State, a cluster.Approval) []string {
 	var notes []string
 	switch c := a.Asks().(type) {
 	case *cluster.PutAccount:
 		if c.New {
-			return []string{fmt.Sprintf("%s knows the first password of %s. Anyone who logs in with it first can approve as %s: ask %s in person whether they did.", a.Asker, c.Name, c.Name, c.Name)}
+			return []string{fmt.Sprintf("%s knows the first password of %s. "+
+				"Anyone who logs in with it first can approve as %s: ask %s in person whether they did.",
+				a.Asker, c.Name, c.Name, c.Name)}
 		}
 		if len(c.Roles) > 0 && !c.Disabled {
 			notes = loginNotes(s.Accounts[c.Name])
@@ -113,7 +112,7 @@ func askedNotes(s *cluster.State, a cluster.Approval) []string {
 	return notes
 }
 
-// loginNotes say how others than its owner may log in to an account.
+// loginNotes returns warnings about ways in which others may log in to an account.
 func loginNotes(a cluster.Account) []string {
 	var notes []string
 	if g := a.Given; g.By != "" {
@@ -128,7 +127,8 @@ func loginNotes(a cluster.Account) []string {
 		case c.By == "":
 			notes = append(notes, fmt.Sprintf("The certificate %q logs in as %s. Who added it was not recorded %s.", c.Name, a.Name, onDay(c.Created)))
 		case strings.TrimPrefix(c.By, cluster.ByAccount+"/") != a.Name:
-			notes = append(notes, fmt.Sprintf("%s has added the certificate %q, which logs in as %s. It is removed if %s begins to approve.", c.By, c.Name, a.Name, a.Name))
+			notes = append(notes, fmt.Sprintf("%s has added the certificate %q, which logs in as %s. It is removed if %s begins to approve.",
+				c.By, c.Name, a.Name, a.Name))
 		}
 	}
 	return notes

@@ -12,11 +12,8 @@ import (
 	"github.com/keyferry/keyferry/node/people"
 )
 
-// How an approval is signed: the challenge is the request itself, so a passkey signs exactly what was asked for, and every
-// node can check that.
-
-// SignOptions are for the browser's authenticator, where an approval by the actor has to be signed: JSON
-// (PublicKeyCredentialRequestOptionsJSON). The error says why that is not possible here.
+// SignOptions returns PublicKeyCredentialRequestOptionsJSON for the browser, or "" if the actor's approval needs no signature.
+// The challenge is derived from the request, so a passkey signs exactly what was requested, and every node can verify that.
 func (a *Approvals) SignOptions(actor cluster.Actor, id string) (string, error) {
 	s := a.h.State()
 	approval, ok := s.Approvals[id]
@@ -45,7 +42,7 @@ func (a *Approvals) SignOptions(actor cluster.Actor, id string) (string, error) 
 	return string(b), nil
 }
 
-// ApproveSigned approves with what the authenticator answered to SignOptions.
+// ApproveSigned approves with the authenticator's response to SignOptions.
 func (a *Approvals) ApproveSigned(ctx context.Context, actor cluster.Actor, id, hash string, answer []byte) error {
 	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {

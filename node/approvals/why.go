@@ -12,7 +12,7 @@ import (
 // A Progress counts the approvals of a request.
 type Progress struct{ Has, Needs int }
 
-// Progress is how many approvals a request has and needs. Each role counts apart: Has and Needs are those of the largest policy,
+// Progress returns how many approvals a request has and needs, summed over roles. Has and Needs are those of the largest policy,
 // and would not move while an approver of another role is missing.
 func (v View) Progress() (all Progress) {
 	if len(v.Requires) == 0 {
@@ -30,7 +30,7 @@ func (v View) Progress() (all Progress) {
 	return all
 }
 
-// stalled says why nobody can approve a request that waits; empty if somebody can.
+// stalled returns why a waiting request cannot be approved, or "".
 func (v View) stalled() string {
 	switch {
 	case v.Outdated:
@@ -42,7 +42,7 @@ func (v View) stalled() string {
 	return ""
 }
 
-// consequences says what else would change or stay if a request were carried out now.
+// consequences returns notes on the side effects that a request would have now.
 func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 	switch c := a.Asks().(type) {
 	case *cluster.PutApp:
@@ -64,11 +64,12 @@ func consequences(s *cluster.State, a cluster.Approval) (notes []string) {
 	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
 }
 
-// beyondAccess says what a request lets somebody do that the list of who can use a key does not show.
+// beyondAccess returns notes on powers that a request grants and that the list of key users does not show.
 func beyondAccess(a cluster.Approval) []string {
 	switch a.Act {
 	case "slot.forget":
-		return []string{"The removed tokens keep their keys, but are no longer listed. If they come back, their former mode, level, uses and accounts no longer apply."}
+		return []string{"The removed tokens keep their keys, but are no longer listed. " +
+			"If they come back, their former mode, level, uses and accounts no longer apply."}
 	case "slot.change-code":
 		return []string{"The requester chooses the new code, and can tell it to anyone."}
 	case "certificate.issue":

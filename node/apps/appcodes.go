@@ -25,16 +25,15 @@ type CodeFile struct {
 	Problem string `json:"problem,omitempty"` // why it is not there
 }
 
-// delivery is what came of delivering codes last time.
+// delivery holds the result of the last delivery of codes.
 type delivery struct {
 	turn sync.Mutex // one at a time
 
 	mu       sync.Mutex
-	problems map[string]string // by path of the file; of the directory, why files cannot be removed
+	problems map[string]string // by path; for the directory, why files cannot be removed
 }
 
-// Files lists the files by which an application of this node gets the codes of its slots. They are there
-// while their slot is open.
+// Files lists the files from which an application on this node reads the codes of its slots. Each exists while its slot is open.
 func (a *Apps) Files(app cluster.App) []CodeFile {
 	if app.Delivery.Kind != cluster.DeliverFile || !app.On(a.h.Name()) {
 		return nil
@@ -61,7 +60,7 @@ func (a *Apps) Files(app cluster.App) []CodeFile {
 
 var ErrSlotClosed = errors.New("the slot is not open")
 
-// deliver makes the files with codes as they are to be: those of open slots are there, all others are not.
+// deliver writes the code files of open slots, and removes all others.
 func (a *Apps) deliver(ctx context.Context) {
 	a.delivery.turn.Lock()
 	defer a.delivery.turn.Unlock()
@@ -90,10 +89,10 @@ func (a *Apps) deliver(ctx context.Context) {
 			}
 			if err != nil {
 				problems[path] = acts.Line(err.Error())
-				if before[path] != problems[path] { // say it once
+				if before[path] != problems[path] { // log it once
 					a.h.Log.Error("a code cannot be delivered", "application", name, "slot", label, "error", err)
 				}
-				continue // an old file goes: the code in it may be another, or for another user
+				continue // an old file is removed: its code or its owner may be outdated
 			}
 			keep[path] = true
 		}
@@ -113,7 +112,7 @@ func (a *Apps) deliver(ctx context.Context) {
 	a.delivery.mu.Unlock()
 }
 
-// deliverFile writes the code of a slot to a file. That is an act; looking whether it is there is none.
+// deliverFile writes the code of a slot to a file. A write is audited; finding the file up to date is not.
 func (a *Apps) deliverFile(ctx context.Context, app cluster.App, label string) error {
 	code, err := a.slots.Code(label)
 	if err != nil {
@@ -122,11 +121,12 @@ func (a *Apps) deliverFile(ctx context.Context, app cluster.App, label string) e
 	defer clear(code)
 	return a.codes.Put(app.Name, label, code, app.Delivery, func(write func() error) error {
 		detail := "the code of slot " + label + " to " + a.codes.Path(app.Name, label) + ", node " + a.h.Name()
-		return a.h.Acts.DoLocally(ctx, acts.Act{Actor: a.h.Self(), Permission: cluster.MayRestartApps, Name: "app.deliver", Object: "app/" + app.Name, Detail: detail}, write)
+		act := acts.Act{Actor: a.h.Self(), Permission: cluster.MayRestartApps, Name: "app.deliver", Object: "app/" + app.Name, Detail: detail}
+		return a.h.Acts.DoLocally(ctx, act, write)
 	})
 }
 
-// fileProblem says which code of an application could not be delivered.
+// fileProblem returns an error if a code of the application could not be delivered.
 func (a *Apps) fileProblem(app cluster.App) error {
 	a.delivery.mu.Lock()
 	defer a.delivery.mu.Unlock()
@@ -138,11 +138,11 @@ func (a *Apps) fileProblem(app cluster.App) error {
 	return nil
 }
 
-// lines are the codes of an application's open slots as its restart command reads them on standard input:
-// label, tab, code, line end. The caller clears them.
+// lines returns the codes of an application's open slots for the standard input of its restart command:
+// label, tab, code, newline. The caller clears the result.
 func (a *Apps) lines(app cluster.App) ([]byte, error) {
-	const most = 32 + 1 + hsm.MaxCode + 1
-	b := make([]byte, 0, most*len(app.Slots)) // never moved, so that no copy is left behind
+	const maxLine = 32 + 1 + hsm.MaxCode + 1
+	b := make([]byte, 0, maxLine*len(app.Slots)) // never reallocated, so that no copy is left behind
 	for _, label := range app.Slots {
 		if a.slots.Withheld(app, label) != "" {
 			continue

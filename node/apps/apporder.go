@@ -8,8 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// inOrder sorts names of applications so that each comes after those that must be up before it, and by
-// name where that leaves a choice. The cluster takes no order with circles.
+// inOrder sorts applications after their dependencies, and otherwise by name. The cluster refuses cycles.
 func inOrder(apps map[string]cluster.App, names []string) []string {
 	var all []string
 	seen := map[string]bool{}
@@ -30,8 +29,8 @@ func inOrder(apps map[string]cluster.App, names []string) []string {
 	return slices.DeleteFunc(all, func(name string) bool { return !slices.Contains(names, name) })
 }
 
-// waits says what an application waits for on a node before it can be started there; empty: nothing. slot
-// reports whether the node has a token in a slot, and whether that is open.
+// waits returns what keeps an application from starting on a node, or "". slot reports whether the node has a token in a
+// slot, and whether that is open.
 func waits(apps map[string]cluster.App, name, node string, slot func(label string) (there, open bool)) string {
 	app := apps[name]
 	here := 0
@@ -59,7 +58,7 @@ func waits(apps map[string]cluster.App, name, node string, slot func(label strin
 	return ""
 }
 
-// AppWaits says what an application waits for on a node, as far as the cluster knows; empty: nothing.
+// AppWaits returns what an application waits for on a node according to the cluster's state, or "".
 func AppWaits(s *cluster.State, name, node string) string {
 	return waits(s.Apps, name, node, func(label string) (there, open bool) {
 		seat, there := s.Slots[label].Seats[node]
@@ -67,7 +66,7 @@ func AppWaits(s *cluster.State, name, node string) string {
 	})
 }
 
-// Waits says what an application waits for on a node; empty: nothing. Of this node it knows at once.
+// Waits returns what an application waits for on a node, or "". For this node it uses local state, which is never behind.
 func (a *Apps) Waits(name, node string) string {
 	if node == a.h.Name() {
 		return a.waits(name)
@@ -75,15 +74,15 @@ func (a *Apps) Waits(name, node string) string {
 	return AppWaits(a.h.State(), name, node)
 }
 
-// here are the applications of this node.
+// here returns the applications of this node.
 func (a *Apps) here() map[string]cluster.App {
 	apps := maps.Clone(a.h.State().Apps)
 	maps.DeleteFunc(apps, func(_ string, app cluster.App) bool { return !app.On(a.h.Name()) })
 	return apps
 }
 
-// waits is the same for this node by what it knows itself, which needs no quorum. A slot whose module is
-// just being restarted counts as open: it needs nobody, and applications have sessions of their own.
+// waits is Waits for this node, and needs no quorum. A slot whose module is restarting counts as open: it reopens
+// automatically, and applications have their own sessions.
 func (a *Apps) waits(name string) string {
 	return waits(a.h.State().Apps, name, a.h.Name(), a.slots.Opened)
 }

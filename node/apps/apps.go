@@ -16,8 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// Apps are the programs that use slots: how they are restarted when their keys change, and how they get
-// the codes of their slots.
+// Apps manages the applications that use slots: it delivers their codes, and restarts them when their keys change.
 type Apps struct {
 	h        *acts.Host
 	cfg      Config
@@ -29,14 +28,14 @@ type Apps struct {
 	boot     string        // see bootID
 
 	reporting sync.Mutex // keeps reports and turns in order: a report ends the turn before it
-	underWay  string     // the application that is being restarted; belongs to reporting
+	underWay  string     // the application that is being restarted; guarded by reporting
 
 	mu         sync.Mutex
-	seen       map[string]bool // application -> it waited for something when it was last looked at
+	seen       map[string]bool // by application: whether it was waiting at the last check
 	unreported map[string]*cluster.ReportRun
 }
 
-// KubernetesConfig is a cluster of Kubernetes whose workloads can be restarted.
+// KubernetesConfig describes a Kubernetes cluster whose workloads can be restarted.
 type KubernetesConfig struct {
 	Name      string
 	Server    string // https URL of its API
@@ -44,14 +43,14 @@ type KubernetesConfig struct {
 	TokenFile string // bearer token; read again each time, since tokens of service accounts are renewed
 }
 
-// WebhookConfig is an address that is told when an application is to be restarted.
+// WebhookConfig describes an endpoint that is called to restart an application.
 type WebhookConfig struct {
 	Name   string
 	URL    string // https
 	CAFile string // certificates to verify it by, PEM; the system's when empty
 }
 
-// Config is what the configuration of a node says of applications.
+// Config holds a node's settings for applications.
 type Config struct {
 	CodesDir   string   // codes for applications; on a file system in memory
 	RestartDir string   // commands that restart applications
@@ -63,13 +62,13 @@ type Config struct {
 	Answers func(node string) bool        // reports whether another node answers
 }
 
-// SlotCodes are the slots of the node, as applications need them.
+// SlotCodes gives applications access to the node's slots.
 type SlotCodes interface {
 	Opened(slot string) (there, open bool)
 	Withheld(app cluster.App, slot string) string // why the application does not get the code now; empty: it does
-	TokenLabel(slot string) string                // what its token is called
-	Comes(slot string) bool                       // whether the code will be there in a moment without anybody's doing
-	Code(slot string) ([]byte, error)             // errSlotClosed where the slot is not open; the caller clears it
+	TokenLabel(slot string) string                // the label of its token
+	Comes(slot string) bool                       // whether the code will be available in a moment, automatically
+	Code(slot string) ([]byte, error)             // ErrSlotClosed if the slot is not open; the caller clears it
 }
 
 func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
@@ -89,7 +88,7 @@ func (a *Apps) SetTargets(cfg Config) {
 	a.cfg.RestartDir, a.cfg.Units, a.cfg.Kubernetes, a.cfg.Webhooks = cfg.RestartDir, cfg.Units, cfg.Kubernetes, cfg.Webhooks
 }
 
-// targets is the configuration for the settings that SetTargets changes.
+// targets returns the configuration for the settings that SetTargets changes.
 func (a *Apps) targets() Config {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -99,10 +98,10 @@ func (a *Apps) targets() Config {
 // Restarts carries out the restarts that are due.
 func (a *Apps) Restarts(ctx context.Context) { a.runner.loop(ctx) }
 
-// Put makes an application, or changes one. replaces is the version that its author saw, 0 where it is to be
-// a new one, nil for whatever there is; the error is cluster.Changed where that is another one now.
+// Put creates or changes an application. replaces is the version that the actor saw, 0 for a new application, or nil to
+// skip the check. It returns cluster.Changed if the version differs.
 func (a *Apps) Put(ctx context.Context, actor cluster.Actor, app cluster.App, replaces *uint64) error {
-	app.Version, app.Runs, app.Turns = 0, nil, nil // not the author's to say, and no part of what others approve
+	app.Version, app.Runs, app.Turns = 0, nil, nil // set by the cluster, and not covered by approvals
 	_, err := a.h.Cluster.Apply(ctx, &cluster.PutApp{App: app, Replaces: replaces}, actor)
 	return err
 }
@@ -144,8 +143,8 @@ func (a *Apps) Using(slot string) []string {
 	return names
 }
 
-// Restart restarts one application on this node because somebody asked for it. It does so also where the
-// application waits for a slot or for its turn: the person may know better. A restart that fails is tried again.
+// Restart restarts an application on this node at a user's request, even if it waits for a slot or for its turn.
+// A failed restart is retried.
 func (a *Apps) Restart(ctx context.Context, actor cluster.Actor, name string) (acts.RestartResult, error) {
 	if err := a.restartable(name); err != nil {
 		return acts.RestartResult{}, err
@@ -158,7 +157,7 @@ func (a *Apps) Restart(ctx context.Context, actor cluster.Actor, name string) (a
 	return r, err
 }
 
-// RestartJob is Restart as a job, for what takes minutes.
+// RestartJob runs Restart as a job, because it can take minutes.
 func (a *Apps) RestartJob(actor cluster.Actor, name string) (*acts.Job, error) {
 	if err := a.restartable(name); err != nil {
 		return nil, err
@@ -175,7 +174,7 @@ func (a *Apps) RestartJob(actor cluster.Actor, name string) (*acts.Job, error) {
 	}), nil
 }
 
-// restartable refuses what cannot be restarted here.
+// restartable refuses an application that cannot be restarted on this node.
 func (a *Apps) restartable(name string) error {
 	app, ok := a.h.State().Apps[name]
 	switch {
@@ -189,7 +188,7 @@ func (a *Apps) restartable(name string) error {
 	return nil
 }
 
-// Again is when an application whose restart failed on this node is tried again by itself; zero: it is not.
+// Again returns when a failed restart on this node is retried automatically, or the zero time.
 func (a *Apps) Again(name string) time.Time { return a.runner.next(name) }
 
 // RestartUsers restarts the applications of this node that use a slot, after an import into it. One that has to wait for
@@ -211,7 +210,7 @@ func imported(slot string) string {
 	return "keys, names or certificates were imported into slot " + slot
 }
 
-// RestartUsersSoon is RestartUsers for keys of which more may follow in a moment: once they have stopped coming.
+// RestartUsersSoon is like RestartUsers, but waits until keys stop arriving.
 func (a *Apps) RestartUsersSoon(slot string, pr *acts.Progress) {
 	names := a.Using(slot)
 	a.runner.askSoon(imported(slot), names...)
@@ -220,8 +219,7 @@ func (a *Apps) RestartUsersSoon(slot string, pr *acts.Progress) {
 	}
 }
 
-// KeysChanged is called after somebody has changed keys, names or certificates of a slot on this node. what completes
-// "because": "a key was created".
+// KeysChanged is called after keys, names or certificates of a slot changed on this node. what is the reason: "a key was created".
 func (a *Apps) KeysChanged(slot, what string) {
 	a.runner.askSoon(what+" in slot "+slot, a.Using(slot)...)
 }
@@ -268,8 +266,8 @@ func (a *Apps) Follow(ctx context.Context) {
 	}
 }
 
-// opened asks for the restart of applications that have waited for a slot until now. Applications that
-// this node knows from before its start have waited since then; new ones have not.
+// opened schedules the restart of applications that no longer wait for a slot. Applications that this node knew before
+// it started count as having waited; new ones do not.
 func (a *Apps) opened() {
 	apps, me := a.here(), a.h.Name()
 	var booted, reopened, failed, pending []string
@@ -317,7 +315,7 @@ type appRecord struct {
 	Boot string `json:"boot,omitempty"` // the last boot of the machine in which its slots were open
 }
 
-// forget drops what is remembered of applications that are gone.
+// forget drops the records of removed applications.
 func (a *Apps) forget(apps map[string]cluster.App) {
 	for name := range a.seen {
 		if _, ok := apps[name]; ok {
@@ -332,10 +330,11 @@ func (a *Apps) forget(apps map[string]cluster.App) {
 
 const actRestart = "app.restart"
 
-// restart restarts an application, between the two records of an act, and tells the cluster what came of it.
+// restart restarts an application as an audited act, and reports the result to the cluster.
 func (a *Apps) restart(ctx context.Context, app cluster.App, actor cluster.Actor, run cluster.Run) (tried bool, err error) {
 	detail := fmt.Sprintf("node %s: %s; try %d of %d", a.h.Name(), run.Reason, run.Try, run.Tries)
-	err = a.h.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}
+	err = a.h.Acts.DoLocally(ctx, act, func() error {
 		tried = true
 		a.setUnderWay(app.Name)
 		defer a.setUnderWay("")
@@ -359,7 +358,7 @@ func (a *Apps) restart(ctx context.Context, app cluster.App, actor cluster.Actor
 	return tried, err
 }
 
-// report tells the cluster how a restart went, now or once there is a quorum.
+// report sends the result of a restart to the cluster, now or once there is a quorum.
 func (a *Apps) report(ctx context.Context, app string, run cluster.Run) {
 	a.mu.Lock()
 	a.unreported[app] = &cluster.ReportRun{App: app, Run: run}

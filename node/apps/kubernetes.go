@@ -17,13 +17,12 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/httpclient"
 )
 
-// rolloutPoll is how often the state of a rollout is looked at.
 const rolloutPoll = time.Second
 
-// maxAnswer bounds what is read of an answer of another program's server.
+// maxAnswer limits the size of a response from Kubernetes.
 const maxAnswer = 4 << 20
 
-// A workload is what is restarted in Kubernetes, found by "cluster:namespace/kind/name".
+// A workload is a Kubernetes object to restart, named "cluster:namespace/kind/name".
 type workload struct {
 	client *http.Client
 	url    string
@@ -31,8 +30,7 @@ type workload struct {
 	kind   string
 }
 
-// rollOut has Kubernetes start the pods of a workload anew, as "kubectl rollout restart" does, and waits
-// until they are ready.
+// rollOut replaces the pods of a workload, as "kubectl rollout restart" does, and waits until they are ready.
 func (a *Apps) rollOut(ctx context.Context, target string) error {
 	w, err := a.workload(target)
 	if err != nil {
@@ -127,7 +125,7 @@ func (w *workload) ask(ctx context.Context, method, contentType, body string) ([
 	return b, nil
 }
 
-// rollout is what a Deployment, StatefulSet or DaemonSet tells of its pods (Kubernetes API apps/v1).
+// rollout holds the status of a Deployment, StatefulSet or DaemonSet (Kubernetes API apps/v1).
 type rollout struct {
 	Metadata struct {
 		Generation int64 `json:"generation"`
@@ -157,7 +155,7 @@ type rollout struct {
 	} `json:"status"`
 }
 
-// done reports whether all pods are new and ready, by the rules of "kubectl rollout status", or what lacks.
+// done reports whether all pods are new and ready, by the rules of "kubectl rollout status", and otherwise why not.
 func (r *rollout) done(kind string) (bool, string) {
 	s := &r.Status
 	if s.ObservedGeneration < r.Metadata.Generation {

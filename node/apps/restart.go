@@ -18,13 +18,13 @@ import (
 	"github.com/keyferry/keyferry/node/codefiles"
 )
 
-// How long a restart may take.
+// Timeouts of a restart.
 const (
 	restartLimit = 90 * time.Second
 	rolloutLimit = 5 * time.Minute // pods are started one after the other
 )
 
-// restartWord says how an application is restarted.
+// restartWord describes how an application is restarted.
 func restartWord(r cluster.Restart) string {
 	switch r.Kind {
 	case cluster.RestartSystemd:
@@ -35,7 +35,6 @@ func restartWord(r cluster.Restart) string {
 	return r.Kind + " " + r.Target
 }
 
-// limitOf is how long a restart of an application may take.
 func limitOf(app cluster.App) time.Duration {
 	if app.Restart.Kind == cluster.RestartKubernetes {
 		return rolloutLimit
@@ -43,7 +42,7 @@ func limitOf(app cluster.App) time.Duration {
 	return restartLimit
 }
 
-// restartBy hands an application the codes of its slots and restarts it in its way.
+// restartBy delivers the codes of an application's slots and restarts it by its configured method.
 func (a *Apps) restartBy(ctx context.Context, app cluster.App, reason string) error {
 	ctx, cancel := context.WithTimeout(ctx, limitOf(app))
 	defer cancel()
@@ -86,8 +85,8 @@ func (a *Apps) CheckRestart(app cluster.App) (err error) {
 	return err
 }
 
-// command returns the path of a file that root has put into the node's restart directory. A browser never says what is
-// executed: it names one of these files.
+// command returns the path of a file that root has put into the node's restart directory. A user can only name one of
+// these files, never supply a command.
 func (a *Apps) command(name string) (string, error) {
 	dir := a.targets().RestartDir
 	if dir == "" {
@@ -117,7 +116,7 @@ func (a *Apps) runCommand(ctx context.Context, app cluster.App) error {
 	return runQuietly(cmd, lines)
 }
 
-// CheckCommand refuses files that others than root and the daemon's own user could have put there.
+// CheckCommand refuses a file that users other than root and the daemon's could have written.
 func CheckCommand(path string) error {
 	info, err := os.Lstat(path)
 	if err != nil {
@@ -135,8 +134,8 @@ func CheckCommand(path string) error {
 	return nil
 }
 
-// runQuietly runs a command and keeps the end of what it prints for the case that it fails. That is replicated, so the codes
-// that it was given in lines are taken out: a script that says what it does prints them.
+// runQuietly runs a command and, if it fails, adds the end of its output to the error. The error is replicated, so the
+// codes in lines are redacted: a script that traces itself prints them.
 func runQuietly(cmd *exec.Cmd, lines []byte) error {
 	out := &tail{}
 	cmd.Stdout, cmd.Stderr = out, out
@@ -150,7 +149,7 @@ func runQuietly(cmd *exec.Cmd, lines []byte) error {
 	}
 	for line := range bytes.Lines(lines) {
 		_, code, _ := bytes.Cut(bytes.TrimSuffix(line, []byte("\n")), []byte("\t"))
-		out.b = bytes.ReplaceAll(out.b, code, make([]byte, len(code))) // as long as before, so that no half of one moves to the end
+		out.b = bytes.ReplaceAll(out.b, code, make([]byte, len(code))) // keeps the length, so that no part of a code moves into the tail
 	}
 	if last := bytes.TrimSpace(hidden.ReplaceAll(out.b[max(0, len(out.b)-mostPrinted):], []byte("(code)"))); len(last) > 0 {
 		return fmt.Errorf("%w: %s", err, last)
@@ -158,13 +157,13 @@ func runQuietly(cmd *exec.Cmd, lines []byte) error {
 	return err
 }
 
-// hidden is what stands in the place of a code.
+// hidden matches the zeros that overwrite a code.
 var hidden = regexp.MustCompile("\x00+")
 
-// mostPrinted is how many of the last bytes that a command prints are told.
+// mostPrinted is the number of trailing output bytes that an error includes.
 const mostPrinted = 300
 
-// tail keeps the last bytes written to it, and before those as many as a code may have: so none is cut in two.
+// tail keeps the last mostPrinted bytes written to it, plus the length of a code, so that none is cut in two.
 type tail struct{ b []byte }
 
 func (t *tail) Write(b []byte) (int, error) {

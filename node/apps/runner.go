@@ -12,16 +12,15 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A runner restarts applications one after the other, in their order, and tries again what failed. It
-// knows nothing of how a restart is done.
+// A runner restarts applications one at a time, in dependency order, and retries failures. Its callbacks do the restarting.
 type runner struct {
 	apps  func() map[string]cluster.App // of this node
 	waits func(name string) string      // what one waits for before it can be started
 	// run restarts one application in the name of actor. tried is false where that was not permitted.
 	run func(ctx context.Context, app cluster.App, actor cluster.Actor, run cluster.Run) (tried bool, err error)
-	// tell makes known that an application was not restarted.
+	// tell reports that an application was not restarted.
 	tell func(ctx context.Context, app string, run cluster.Run)
-	// takeTurn takes this node's turn among the nodes, or returns why it has to wait. waiting makes such a wait known.
+	// takeTurn takes this node's turn among the nodes, or returns why it has to wait. waiting announces such a wait.
 	takeTurn func(ctx context.Context, app string, u urgency, since time.Time) Hold
 	waiting  func(ctx context.Context, app string)
 	self     cluster.Actor
@@ -31,18 +30,18 @@ type runner struct {
 
 	mu      sync.Mutex
 	plans   map[string]plan // by application
-	failing map[string]bool // its last restart failed, or was left out
+	failing map[string]bool // its last restart failed, or was skipped
 	asked   uint64
 }
 
-// A plan is a restart that is to come.
+// A plan is a scheduled restart.
 type plan struct {
 	id      uint64 // a newer plan replaces an older one
 	reason  string
 	try     int // from 1
 	due     time.Time
-	blocked bool      // until those that must be up first are
-	since   time.Time // when it was first asked for, where it waits until nobody asks any more
+	blocked bool      // until its dependencies are up
+	since   time.Time // the first call of askSoon for it
 
 	urgency   urgency
 	hold      Hold      // why it waits for other nodes
@@ -52,18 +51,16 @@ type plan struct {
 // holdPoll is how often a restart that waits for other nodes checks again. Which nodes answer is not part of the state.
 const holdPoll = 500 * time.Millisecond
 
-// pauses are how long a restart that failed waits for its next try. What fails for want of something that
-// comes by itself works after one of them; what does not needs people.
+// pauses are the delays between attempts. A transient failure passes within them; any other needs an operator.
 var pauses = []time.Duration{10 * time.Second, time.Minute, 5 * time.Minute}
 
-// restartTries is how often a restart is tried in all.
 var restartTries = 1 + len(pauses)
 
 func newRunner() *runner {
 	return &runner{busy: make(chan struct{}, 1), wake: make(chan struct{}, 1), plans: map[string]plan{}, failing: map[string]bool{}}
 }
 
-// ask has applications restarted soon, in their order. It replaces what was planned for them.
+// ask schedules an immediate restart of applications. It replaces their earlier plans.
 func (r *runner) ask(u urgency, reason string, names ...string) {
 	if len(names) == 0 {
 		return
@@ -76,14 +73,12 @@ func (r *runner) ask(u urgency, reason string, names ...string) {
 	r.nudge()
 }
 
-// keysSettle is how long no keys come before applications are restarted for them; keysMost is how long they wait
-// where keys do not stop coming.
 const (
-	keysSettle = 3 * time.Second
-	keysMost   = time.Minute
+	keysSettle = 3 * time.Second // the quiet period before a restart for new keys
+	keysMost   = time.Minute     // the longest delay if keys keep arriving
 )
 
-// askSoon has applications restarted once it is not called any more for a while.
+// askSoon schedules a restart of applications for when the calls stop.
 func (r *runner) askSoon(reason string, names ...string) {
 	now := time.Now()
 	r.mu.Lock()
@@ -91,19 +86,14 @@ func (r *runner) askSoon(reason string, names ...string) {
 		p := plan{reason: reason, try: 1, due: now.Add(keysSettle), since: now}
 		if old, ok := r.plans[name]; ok && !old.since.IsZero() {
 			p.since = old.since
-			p.due = earlier(p.due, old.since.Add(keysMost))
+			if limit := old.since.Add(keysMost); limit.Before(p.due) {
+				p.due = limit
+			}
 		}
 		r.put(name, p)
 	}
 	r.mu.Unlock()
 	r.nudge()
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
 }
 
 // put stores a plan under a new id. It keeps the urgency and the wait of the plan that it replaces. The caller holds mu.
@@ -123,7 +113,7 @@ func (r *runner) nudge() {
 	}
 }
 
-// next is when an application is tried again; zero: not by itself.
+// next returns the time of an application's next automatic attempt, or the zero time.
 func (r *runner) next(name string) (again time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -140,7 +130,7 @@ func (r *runner) held(name string) Hold {
 	return r.plans[name].hold
 }
 
-// now restarts applications at once, in their order, and returns what came of each.
+// now restarts applications at once, in dependency order, and returns the results.
 func (r *runner) now(ctx context.Context, reason string, names []string) []acts.RestartResult {
 	results := []acts.RestartResult{}
 	select {
@@ -162,7 +152,7 @@ func (r *runner) now(ctx context.Context, reason string, names []string) []acts.
 	return results
 }
 
-// force restarts one application for somebody who wants just that, whatever it waits for.
+// force restarts one application at a user's request, whatever it waits for.
 func (r *runner) force(ctx context.Context, actor cluster.Actor, name, reason string) (acts.RestartResult, error) {
 	select {
 	case r.busy <- struct{}{}:
@@ -175,7 +165,7 @@ func (r *runner) force(ctx context.Context, actor cluster.Actor, name, reason st
 	p := r.put(name, plan{reason: reason, try: 1})
 	r.mu.Unlock()
 	res, tried, err := r.attempt(ctx, name, actor, p)
-	if !tried { // it is as if nobody had asked
+	if !tried { // restore the previous plan
 		r.mu.Lock()
 		if r.plans[name].id == p.id {
 			delete(r.plans, name)
@@ -206,7 +196,7 @@ func (r *runner) loop(ctx context.Context) {
 	}
 }
 
-// carryOut restarts what is due, and returns when more will be.
+// carryOut runs the restarts that are due, and returns when the next one is.
 func (r *runner) carryOut(ctx context.Context) (next time.Time) {
 	select {
 	case r.busy <- struct{}{}:
@@ -221,7 +211,7 @@ func (r *runner) carryOut(ctx context.Context) (next time.Time) {
 		switch {
 		case !planned || ctx.Err() != nil:
 		case r.waits(name) != "":
-			r.drop(name, p) // whoever opens its slots has it restarted
+			r.drop(name, p) // it is restarted when its slots are opened
 		default:
 			r.one(ctx, name, p)
 		}
@@ -236,7 +226,7 @@ func (r *runner) carryOut(ctx context.Context) (next time.Time) {
 	return next
 }
 
-// due names the applications whose time has come, and forgets those that are gone.
+// due returns the applications whose restart is due, and forgets removed ones.
 func (r *runner) due() []string {
 	apps := r.apps()
 	r.mu.Lock()
@@ -263,7 +253,7 @@ func (r *runner) drop(name string, p plan) {
 	}
 }
 
-// failedBefore names an application that must be up before app and is not. The caller holds mu.
+// failedBefore returns a dependency of app whose restart failed, or "". The caller holds mu.
 func (r *runner) failedBefore(app cluster.App) string {
 	i := slices.IndexFunc(app.After, func(name string) bool { return r.failing[name] })
 	if i < 0 {
@@ -272,7 +262,7 @@ func (r *runner) failedBefore(app cluster.App) string {
 	return app.After[i]
 }
 
-// one restarts an application by a plan, unless one that must be up first failed, or it has to wait for other nodes.
+// one runs a plan, unless a dependency failed or it has to wait for other nodes.
 func (r *runner) one(ctx context.Context, name string, p plan) acts.RestartResult {
 	app := r.apps()[name]
 	r.mu.Lock()
@@ -327,7 +317,7 @@ func (r *runner) await(ctx context.Context, app cluster.App, p plan) (h Hold) {
 	return h
 }
 
-// begin ends the wait of a plan whose restart begins. What is asked for from now on is a new restart, of an instance that runs.
+// begin ends the wait of a plan. A later request counts as a new restart, of a running instance.
 func (r *runner) begin(name string, p plan) plan {
 	p.hold, p.heldSince = Hold{}, time.Time{}
 	r.mu.Lock()

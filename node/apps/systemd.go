@@ -11,14 +11,13 @@ import (
 	godbus "github.com/godbus/dbus/v5"
 )
 
-// unitPoll is how often the state of a unit that is just starting is looked at.
 const unitPoll = 100 * time.Millisecond
 
 // denials are the errors of a restart that polkit has not allowed.
 var denials = []string{"org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.InteractiveAuthorizationRequired"}
 
-// restartUnit restarts a systemd unit and waits until it is up. It speaks to systemd over the system bus, so
-// that no other program is run, and systemd (by polkit) decides whether that is permitted.
+// restartUnit restarts a systemd unit and waits until it is up. It uses the system bus, so that no other program is run,
+// and polkit decides whether the restart is allowed.
 func restartUnit(ctx context.Context, unit string) error {
 	conn, err := dbus.NewSystemConnectionContext(ctx)
 	if err != nil {
@@ -43,8 +42,7 @@ func restartUnit(ctx context.Context, unit string) error {
 	return unitUp(ctx, conn, unit)
 }
 
-// unitUp waits until a unit is started and says whether it is up. One that has done its work and ended well
-// counts as up.
+// unitUp waits until a unit has started, and returns an error unless it is up or has exited successfully.
 func unitUp(ctx context.Context, conn *dbus.Conn, unit string) error {
 	for {
 		properties, err := conn.GetUnitPropertiesContext(ctx, unit)
@@ -58,7 +56,7 @@ func unitUp(ctx context.Context, conn *dbus.Conn, unit string) error {
 			return nil
 		case "activating", "reloading", "deactivating":
 		case "inactive":
-			return nil // its job was done, so it did not fail; a unit of the type oneshot ends so
+			return nil // its job succeeded, so this is a finished oneshot unit, for example
 		default:
 			return fmt.Errorf("unit %s was restarted and is %s (%s) now; see journalctl -u %s", unit, active, sub, unit)
 		}

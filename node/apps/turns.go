@@ -34,13 +34,13 @@ const (
 	stagger = 5 * time.Second
 )
 
-// A Hold is why a node postpones a restart that is due.
+// A Hold explains why a node postpones a restart that is due.
 type Hold struct {
 	Cause  string `json:"cause"`
 	Remedy string `json:"remedy,omitempty"` // empty where the wait ends without help
 }
 
-// Stopped reports whether the restart may wait until somebody acts.
+// Stopped reports whether the restart may wait until an operator acts.
 func (h Hold) Stopped() bool { return h.Remedy != "" }
 
 var inLine = Hold{Cause: "it waits for its turn"}
@@ -110,7 +110,7 @@ func (r round) restarting(node string) bool {
 
 func (r round) serving(node string) bool { return r.notServing(node) == "" }
 
-// notServing says why the instance on a node cannot be relied on; empty: it can.
+// notServing returns why the instance on a node cannot be relied on, or "".
 func (r round) notServing(node string) string {
 	if !r.answers(node) {
 		return node + " does not answer"
@@ -124,7 +124,7 @@ func (r round) notServing(node string) string {
 	return ""
 }
 
-// staggered is when a node may begin in a cluster without turns. Older programs restart at once, so the first waits, too.
+// staggered returns when a node may begin in a cluster without turns. Older programs restart at once, so the first waits, too.
 func (r round) staggered(node string, since time.Time) time.Time {
 	for _, run := range r.app.Runs {
 		if run.Time.After(since) {
@@ -134,7 +134,7 @@ func (r round) staggered(node string, since time.Time) time.Time {
 	return since.Add(time.Duration(1+slices.Index(r.state.Instances(r.app), node)) * stagger)
 }
 
-// way is how a node that nothing holds asks for its turn.
+// way returns the kind of turn that a node without a Hold requests.
 func (r round) way(node string, u urgency) string {
 	switch {
 	case u == running:
@@ -240,7 +240,7 @@ func (a *Apps) Holds(name string) map[string]Hold {
 	return holds
 }
 
-// bootID identifies the current boot of the machine; empty where the system does not say.
+// bootID identifies the current boot of the machine. It returns "" if the system has no such ID.
 func bootID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(id))

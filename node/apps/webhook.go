@@ -21,7 +21,7 @@ const SignatureHeader = "Keyferry-Signature"
 // A webhookCall is the body of a webhook.
 type webhookCall struct {
 	Event       string    `json:"event"` // always "application.restart" so far
-	ID          string    `json:"id"`    // of this call: whoever has seen it need not do it again
+	ID          string    `json:"id"`    // unique, so that the receiver can ignore duplicates
 	Time        time.Time `json:"time"`
 	Cluster     string    `json:"cluster"`
 	Node        string    `json:"node"`

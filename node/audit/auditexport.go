@@ -11,14 +11,15 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Export writes the entries from since to until (zero: no bound) and the signatures under them. It is an
-// act, recorded in the trail that it exports. to is flushed by the caller.
+// Export writes the entries from since to until (zero: no bound) and their signatures. The export is itself recorded in
+// the audit log. The caller flushes to.
 func (t *Trail) Export(ctx context.Context, actor cluster.Actor, to io.Writer, since, until time.Time) error {
 	pik, err := t.keys.Signer()
 	if err != nil {
 		return acts.Refusing(err)
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayExportAudit, Name: "audit.export", Object: "cluster/" + t.h.State().Cluster.ID, Detail: rangeWords(since, until)}
+	act := acts.Act{Actor: actor, Permission: cluster.MayExportAudit, Name: "audit.export", Object: "cluster/" + t.h.State().Cluster.ID,
+		Detail: rangeWords(since, until)}
 	return t.h.Acts.DoLocally(ctx, act, func() error {
 		s := t.h.State()
 		err := Write(ctx, to, s, Between(s.Audit, since, until), t.h.Name(), t.keys.NodeCertificate(), pik)

@@ -8,20 +8,19 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// chainCheck follows the chain through a file and says where it is broken, in the words of people: changed,
-// missing, swapped, out of place. It looks one entry ahead where one does not come in its turn, and keeps
-// nothing else.
+// chainCheck verifies the hash chain of a file, and reports entries as changed, missing, swapped or out of place. It reads
+// one entry ahead after an unexpected sequence number, and does not keep the other entries.
 type chainCheck struct {
 	report func(format string, args ...any)
 
-	next uint64   // whose turn it is
+	next uint64   // the expected sequence number
 	prev []string // hashes that the next entry may follow; none: not known
 	last cluster.Entry
 
 	changed   [2]uint64            // run of entries that do not fit their hash
 	line      int                  // where it begins
-	held      *heldEntry           // came out of turn; the entry after it tells why
-	displaced map[uint64]heldEntry // turn -> what came in it
+	held      *heldEntry           // out of sequence; the next entry shows why
+	displaced map[uint64]heldEntry // by expected sequence number
 	unread    *unreadLine          // a line that cannot be read, and may have been an entry
 }
 
@@ -35,7 +34,6 @@ type unreadLine struct {
 	err  error
 }
 
-// maxDisplaced bounds what is kept of entries in wrong places.
 const maxDisplaced = 1000
 
 func (c *chainCheck) start(first uint64, before string) {
@@ -43,7 +41,7 @@ func (c *chainCheck) start(first uint64, before string) {
 	c.last.Seq, c.last.Hash = max(first, 1)-1, before
 }
 
-// latest is the entry before the present line.
+// latest returns the entry before the current line.
 func (c *chainCheck) latest() cluster.Entry {
 	if c.held != nil {
 		return c.held.entry
@@ -51,7 +49,7 @@ func (c *chainCheck) latest() cluster.Entry {
 	return c.last
 }
 
-// entry takes the next entry of the file.
+// entry processes the next entry of the file.
 func (c *chainCheck) entry(line int, e cluster.Entry) {
 	if c.held != nil {
 		c.settle(line, e)
@@ -67,7 +65,7 @@ func (c *chainCheck) entry(line int, e cluster.Entry) {
 	c.held = &heldEntry{line, e}
 }
 
-// settle finds out why the held entry came out of turn.
+// settle determines from the next entry why the held one is out of sequence.
 func (c *chainCheck) settle(line int, e cluster.Entry) {
 	h, turn := *c.held, c.next
 	c.held = nil
@@ -90,7 +88,7 @@ func (c *chainCheck) settle(line int, e cluster.Entry) {
 	}
 }
 
-// misplaced remembers an entry that stands where another belongs, and reports two that changed places.
+// misplaced remembers an entry in the place of another, and reports two that were swapped.
 func (c *chainCheck) misplaced(turn uint64, h heldEntry) {
 	if other, ok := c.displaced[h.entry.Seq]; ok && other.entry.Seq == turn {
 		c.report("entries %d and %d are swapped (lines %d and %d)", h.entry.Seq, turn, other.line, h.line)
@@ -104,8 +102,8 @@ func (c *chainCheck) misplaced(turn uint64, h heldEntry) {
 	c.report("line %d: entry %d stands where entry %d belongs", h.line, h.entry.Seq, turn)
 }
 
-// accept computes the hash of an entry in its turn. After one that does not fit, either of its hash as it
-// stands and its hash as it should be may have been changed: the next entry fits one of them.
+// accept verifies the hash of an entry that is in sequence. After a mismatch, either the entry or its hash may have been
+// changed, so the next entry may follow the stated hash or the computed one.
 func (c *chainCheck) accept(line int, e cluster.Entry) {
 	fits := len(c.prev) == 0
 	var computed string
@@ -145,7 +143,7 @@ func (c *chainCheck) flush() {
 	c.changed = [2]uint64{}
 }
 
-// damaged takes a line that cannot be read.
+// damaged processes a line that cannot be read.
 func (c *chainCheck) damaged(line int, err error) {
 	if c.unread != nil {
 		c.report("line %d was changed: %v", c.unread.line, c.unread.err)
@@ -153,7 +151,7 @@ func (c *chainCheck) damaged(line int, err error) {
 	c.unread = &unreadLine{line, err}
 }
 
-// settleUnread tells by the entry after it what the line was.
+// settleUnread determines from the next entry whether the unreadable line was an entry.
 func (c *chainCheck) settleUnread(e cluster.Entry) {
 	u := c.unread
 	c.unread = nil
@@ -165,7 +163,7 @@ func (c *chainCheck) settleUnread(e cluster.Entry) {
 	c.next, c.prev = e.Seq, nil
 }
 
-// finish takes the end of the file.
+// finish processes the end of the file.
 func (c *chainCheck) finish() {
 	if h := c.held; h != nil {
 		c.held = nil

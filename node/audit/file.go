@@ -1,5 +1,5 @@
-// Package audit is the exported audit trail: a file that a node writes, and that anybody can verify without a cluster.
-// cluster/AUDIT.md has its format.
+// Package audit checks, signs and exports the audit log, and sends it to syslog. An exported file can be verified without a
+// cluster; cluster/AUDIT.md has its format.
 package audit
 
 import (
@@ -22,17 +22,16 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// An exported audit trail is lines of JSON (cluster/AUDIT.md): a header; the entries, each signature after
-// the entry that it is under; and the end, signed by the node that exported.
+// An export consists of JSON lines: a header; the entries, each followed by its signatures; and an end line that the exporter signs.
 
 const (
 	format        = "keyferry-audit-1"
-	formatReasons = "keyferry-audit-2" // with refusals as codes, which programs before do not read
+	formatReasons = "keyferry-audit-2" // with refusals as codes, which older programs cannot read
 	formatTokens  = "keyferry-audit-3" // with API tokens in actors, likewise
 )
 
-// ParseMoment reads a day or an RFC 3339 time, as a filter of the audit trail has it; the zero time when s is
-// empty. As an end, a day is its last moment.
+// ParseMoment parses a date or an RFC 3339 time for a filter of the audit log. It returns the zero time if s is
+// empty. With end, a date means the last instant of that day.
 func ParseMoment(s string, end bool) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
@@ -63,7 +62,7 @@ type header struct {
 	Cluster string   `json:"cluster"` // id
 	Name    string   `json:"name"`
 	Owner   []byte   `json:"owner"`            // owner certificate, DER
-	Others  [][]byte `json:"others,omitempty"` // owners before it, who vouch for some of the signers
+	Others  [][]byte `json:"others,omitempty"` // former owners that certified some of the signers
 	Signers []Signer `json:"signers"`          // whose signatures may follow
 	First   uint64   `json:"first"`            // number of the first entry; 0: there is none
 	Before  string   `json:"before"`           // hash before the first entry
@@ -75,7 +74,7 @@ type Signer struct {
 	Identity []byte `json:"identity"` // certificate, DER
 }
 
-// encodeLine gives the one form of a line, with its newline.
+// encodeLine returns the canonical form of a line, with its newline.
 func encodeLine(l line) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -100,8 +99,8 @@ func (w *lineWriter) write(l line) error {
 	return err
 }
 
-// Between cuts the trail from the first entry that is not before since to the last that is not after
-// until. It leaves nothing out in between, whatever the clocks of the leaders said.
+// Between returns the entries from the first that is not before since to the last that is not after until.
+// The result has no gaps, even if the clocks of the leaders disagreed.
 func Between(audit []cluster.Entry, since, until time.Time) []cluster.Entry {
 	from := slices.IndexFunc(audit, func(e cluster.Entry) bool { return !e.Time.Before(since) })
 	if from < 0 {
@@ -114,12 +113,13 @@ func Between(audit []cluster.Entry, since, until time.Time) []cluster.Entry {
 	return audit[from:to]
 }
 
-// Write writes entries, which are a part of the trail of s, and signs them in the name of a node with the identity
-// certificate pic, which is under the owner of s.
+// Write exports entries, a range of the audit log of s, and signs them as node. pic is that node's identity
+// certificate, issued by the owner of s.
 func Write(ctx context.Context, to io.Writer, s *cluster.State, entries []cluster.Entry, node string, pic []byte, signer crypto.Signer) error {
 	w := &lineWriter{to: to, sum: sha256.New()}
 	end := syncpkg.AuditEnd{Cluster: s.Cluster.ID, Node: node, Hash: s.AuditBase}
-	h := header{Format: format, Cluster: s.Cluster.ID, Name: s.Cluster.Name, Owner: s.Cluster.Owner, Others: s.Cluster.Former, Signers: signersOf(s, Signer{node, pic}), Before: s.AuditBase}
+	h := header{Format: format, Cluster: s.Cluster.ID, Name: s.Cluster.Name, Owner: s.Cluster.Owner, Others: s.Cluster.Former,
+		Signers: signersOf(s, Signer{node, pic}), Before: s.AuditBase}
 	if len(entries) > 0 {
 		last := entries[len(entries)-1]
 		if slices.ContainsFunc(entries, func(e cluster.Entry) bool { return e.Reason != "" }) {
@@ -162,8 +162,8 @@ func Write(ctx context.Context, to io.Writer, s *cluster.State, entries []cluste
 	return w.write(line{End: jws})
 }
 
-// signersOf lists the identities behind the signatures of s, and last the one that exports. Members come with their
-// present certificates, too: so the present owner vouches for what a key signed under the owner before.
+// signersOf lists the identities behind the signatures of s, and last the exporter. It adds the current certificates of
+// members, so that the current owner vouches for what a key signed under a former owner.
 func signersOf(s *cluster.State, exporter Signer) []Signer {
 	var list []Signer
 	for _, signer := range s.Signers {

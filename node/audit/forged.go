@@ -9,14 +9,14 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// tellForged raises an alarm on what only a node that led can have made up: commands in the name of this node, and changes
-// that no entry of the trail tells of.
+// tellForged raises an alert for what only a leader can have forged: commands in this node's name, and changes without an audit entry.
 func (t *Trail) tellForged(ctx context.Context) {
 	for _, f := range t.h.Cluster.Forged() {
 		detail := fmt.Sprintf("%s of %s at %s was recorded in the name of %s, which did not send it: a node that led the cluster may be compromised",
 			f.Kind, f.Actor, f.Time.UTC().Format(time.RFC3339), t.h.Name())
 		if f.Changed != nil {
-			detail = fmt.Sprintf("%s received a copy of the cluster's data with a change that the audit log does not contain: %s; a node that led the cluster may be compromised",
+			detail = fmt.Sprintf("%s received a copy of the cluster's data with a change that the audit log does not contain: %s; "+
+				"a node that led the cluster may be compromised",
 				t.h.Name(), strings.Join(f.Changed, ", "))
 		}
 		t.h.Log.Error("the cluster's log or state was made up", "index", f.Index, "what", detail)

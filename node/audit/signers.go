@@ -13,11 +13,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Whose signatures are in an exported audit trail is said by the node that exported it. What counts is what an owner
-// says that the auditor knows from elsewhere.
-
-// readSigners sorts the identities that the header names by who vouches for them. owner is the present one; the others
-// are said to have been there before it.
+// readSigners groups the identities in the header by the owner that certified them. The header is only the exporter's claim, so
+// only owners that the auditor knows from elsewhere count. owner is the current one; others are the claimed former ones.
 func (v *verifier) readSigners(owner *x509.Certificate, others []*x509.Certificate) {
 	known := append([]*x509.Certificate{owner}, v.before...)
 	v.signers, v.proved, v.closers = signers{}, signers{}, signers{}
@@ -45,8 +42,8 @@ func (v *verifier) readSigners(owner *x509.Certificate, others []*x509.Certifica
 	}
 }
 
-// hadCertificate reports whether a key had a certificate that was valid at a time. One of an owner that the auditor does
-// not know cannot make the life of a key longer, which ends with the last certificate of a known one.
+// hadCertificate reports whether a key had a valid certificate at a time. A certificate from an owner that the auditor does
+// not know cannot extend the life of a key beyond its certificates from known owners.
 func (v *verifier) hadCertificate(key string, at time.Time) bool {
 	ended := func(pic *x509.Certificate) bool { return at.After(pic.NotAfter) }
 	proved := v.proved[key]
@@ -58,7 +55,7 @@ func (a signer) certifiedAt(at time.Time) bool {
 	return slices.ContainsFunc(a.pics, func(pic *x509.Certificate) bool { return !at.Before(pic.NotBefore) && !at.After(pic.NotAfter) })
 }
 
-// trustNoting is trust, and notes the key that was asked for.
+// trustNoting is like trust, and stores the ID of the requested key in key.
 func (a signers) trustNoting(clusterID string, key *string) syncpkg.Trust {
 	trust := a.trust(clusterID)
 	return func(id, node, kid string) (*ecdsa.PublicKey, error) {
@@ -82,7 +79,7 @@ func (t tallySignatures) add(c syncpkg.AuditCheckpoint) {
 	}
 }
 
-// list is in the order of the names.
+// list returns the counts, sorted by node.
 func (t tallySignatures) list() []Signatures {
 	all := []Signatures{}
 	for _, name := range slices.Sorted(maps.Keys(t)) {
@@ -91,7 +88,7 @@ func (t tallySignatures) list() []Signatures {
 	return all
 }
 
-// VerifyCheckpoint checks a signature under the trail of s: that a member has made it, whom one of the owners has certified.
+// VerifyCheckpoint checks that a signature of the audit log of s was made by a member that one of the owners has certified.
 func VerifyCheckpoint(s *cluster.State, c cluster.Checkpoint, owners []*x509.Certificate) error {
 	signer, ok := s.Signers[c.Signer]
 	if !ok || signer.Node != c.Node {
@@ -113,11 +110,11 @@ type signers map[string]signer
 
 type signer struct {
 	node string
-	pics []*x509.Certificate // for the key, one after the other
+	pics []*x509.Certificate // successive certificates for the key
 	key  *ecdsa.PublicKey
 }
 
-// readSigners takes the identities that one of the owners has certified for the nodes that they are said to be of.
+// readSigners parses identities, and fails unless one of the owners has certified each for the node that it names.
 func readSigners(list []Signer, owners []*x509.Certificate) (signers, error) {
 	signers := signers{}
 	for _, a := range list {
@@ -152,7 +149,7 @@ func (a signers) add(print string, more signer) error {
 	return nil
 }
 
-// trust takes a signature by the key that it names, if that is one of the named node's.
+// trust accepts a signature by the key that it names, if that key belongs to the named node.
 func (a signers) trust(clusterID string) syncpkg.Trust {
 	return func(id, node, kid string) (*ecdsa.PublicKey, error) {
 		if id != clusterID {
@@ -166,7 +163,7 @@ func (a signers) trust(clusterID string) syncpkg.Trust {
 	}
 }
 
-// nodes lists whose identities these are.
+// nodes returns the sorted names of the signers.
 func (a signers) nodes() []string {
 	var names []string
 	for _, s := range a {

@@ -21,8 +21,8 @@ import (
 // SyslogConfig says where this node sends its audit entries: RFC 5424 messages over TLS (RFC 5425).
 type SyslogConfig struct {
 	Address     string // host:port; empty: nowhere
-	CAFile      string // PEM; who may have signed the sink's certificate
-	Certificate string // PEM, with Key; empty: none is shown
+	CAFile      string // PEM; the CAs for the sink's certificate
+	Certificate string // PEM, with Key; empty for no client certificate
 	Key         string
 	Facility    string // one of SyslogFacilities
 }
@@ -46,8 +46,8 @@ type Syslog struct {
 	cfg   SyslogConfig
 	queue *syslogQueue
 
-	settle  time.Duration // how long a connection must stay whole after the sink's TCP has taken an entry
-	patient time.Duration // how long the sink's TCP may take nothing
+	settle  time.Duration // how long a connection must stay up after the sink's TCP has acknowledged an entry
+	patient time.Duration // how long the sink's TCP may acknowledge nothing
 	retry   time.Duration // pause after the first failure; it doubles up to maxRetry
 
 	connected atomic.Bool
@@ -65,8 +65,8 @@ const (
 	syslogRetry   = time.Second
 	maxRetry      = time.Minute
 
-	syslogWindow = 500                    // entries on their way at once
-	syslogLook   = 100 * time.Millisecond // between looks at what was acknowledged
+	syslogWindow = 500                    // unconfirmed entries at once
+	syslogLook   = 100 * time.Millisecond // between checks for acknowledgments
 	syslogDial   = 10 * time.Second
 )
 
@@ -94,7 +94,8 @@ func (y *Syslog) Watch(ctx context.Context) {
 		}
 		if from > 0 {
 			y.h.Log.Error("audit entries were forgotten before they were queued for syslog", "from", from, "to", to)
-			y.h.Acts.Note(ctx, y.h.Self(), cluster.NoteSyslogGap, "node/"+y.h.Name(), cluster.Failed, fmt.Sprintf("%s no longer kept and not sent", EntriesAre(from, to)))
+			detail := fmt.Sprintf("%s no longer kept and not sent", EntriesAre(from, to))
+			y.h.Acts.Note(ctx, y.h.Self(), cluster.NoteSyslogGap, "node/"+y.h.Name(), cluster.Failed, detail)
 		}
 		select {
 		case <-changed:
@@ -105,7 +106,7 @@ func (y *Syslog) Watch(ctx context.Context) {
 	}
 }
 
-// Send sends what is in the queue, over one connection after another.
+// Send sends the queued entries, and reconnects after failures.
 func (y *Syslog) Send(ctx context.Context) {
 	if y.queue == nil {
 		return
@@ -140,7 +141,7 @@ func (y *Syslog) failed(err error) {
 	y.err, y.errTime = err, time.Now()
 }
 
-// Status describes how sending goes.
+// Status returns the state of the connection and the queue.
 func (y *Syslog) Status() SyslogStatus {
 	st := SyslogStatus{Address: y.cfg.Address, Connected: y.connected.Load(), Sent: y.sent.Load()}
 	if y.queue == nil {
@@ -155,7 +156,7 @@ func (y *Syslog) Status() SyslogStatus {
 	return st
 }
 
-// countedConn counts what was written, so that what is unacknowledged can be told by message.
+// countedConn counts the bytes written, so that acknowledgments can be mapped to messages.
 type countedConn struct {
 	*net.TCPConn
 	written atomic.Int64
@@ -167,9 +168,9 @@ func (c *countedConn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// acknowledged is how many of the written bytes the other side's TCP has (SIOCOUTQ, tcp(7)).
+// acknowledged returns how many of the written bytes the peer's TCP has acknowledged (SIOCOUTQ, tcp(7)).
 func (c *countedConn) acknowledged() (int64, error) {
-	written := c.written.Load() // before the look: what is written meanwhile counts as not acknowledged
+	written := c.written.Load() // before the ioctl: bytes written meanwhile count as unacknowledged
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return 0, err
@@ -182,7 +183,7 @@ func (c *countedConn) acknowledged() (int64, error) {
 	return written - int64(unsent), ioErr
 }
 
-// tls makes the configuration from the files as they are now, so that renewed ones are used.
+// tls builds the TLS configuration from the current files, so that renewed ones are used.
 func (y *Syslog) tls() (*tls.Config, error) {
 	host, _, err := net.SplitHostPort(y.cfg.Address)
 	if err != nil {
@@ -238,23 +239,23 @@ func (y *Syslog) stream(ctx context.Context) error {
 		if err := flight.advance(time.Now()); err != nil {
 			return err
 		}
-		var look <-chan time.Time
+		var poll <-chan time.Time
 		if len(flight.on) > 0 {
-			look = time.After(syslogLook)
+			poll = time.After(syslogLook)
 		}
 		select {
 		case err := <-broken:
 			return err
 		case <-y.queue.added:
-		case <-look:
+		case <-poll:
 		case <-ctx.Done():
-			conn.Close() // says that nothing more comes; what is not confirmed is sent again
+			conn.Close() // sends close_notify; unconfirmed entries are sent again
 			return ctx.Err()
 		}
 	}
 }
 
-// syslogFlight is what was sent over one connection and is not confirmed.
+// syslogFlight tracks the unconfirmed entries of one connection.
 type syslogFlight struct {
 	ctx     context.Context
 	y       *Syslog
@@ -271,7 +272,7 @@ type sentEntry struct {
 	acked time.Time // zero: not yet
 }
 
-// advance sends as much as the window takes and lets go what is confirmed.
+// advance drops confirmed entries, and fills the window.
 func (f *syslogFlight) advance(now time.Time) error {
 	if err := f.confirm(now); err != nil {
 		return err
@@ -286,7 +287,7 @@ func (f *syslogFlight) advance(now time.Time) error {
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", e.Seq, err)
 		}
-		f.conn.SetWriteDeadline(time.Now().Add(f.y.patient)) // of this one: many take longer
+		f.conn.SetWriteDeadline(time.Now().Add(f.y.patient)) // for each entry, not for the batch
 		if err := f.ctx.Err(); err != nil {                  // after the deadline, which the end of ctx changes
 			return err
 		}
@@ -302,8 +303,7 @@ func (f *syslogFlight) advance(now time.Time) error {
 	return nil
 }
 
-// confirm finds out what the sink's TCP has, and drops from the queue what it has had for long enough
-// while it took everything.
+// confirm drops the entries that the sink's TCP acknowledged long enough ago, provided that it has acknowledged all others.
 func (f *syslogFlight) confirm(now time.Time) error {
 	if len(f.on) == 0 {
 		return nil
@@ -326,7 +326,7 @@ func (f *syslogFlight) confirm(now time.Time) error {
 		if now.Sub(f.moved) > f.y.patient {
 			return fmt.Errorf("the sink has taken nothing for %s", f.y.patient)
 		}
-		return nil // it may be that it reads nothing, and what it took is in its kernel alone
+		return nil // the sink may not be reading, so acknowledged entries may only be in its kernel
 	}
 	if done == 0 {
 		return nil

@@ -44,8 +44,8 @@ func severityOf(e cluster.Entry) uint8 {
 	return severityInfo
 }
 
-// syslogMessage is an entry as RFC 5424 writes it. The library's setters leave out in silence what they do
-// not like, so its fields are set; it escapes and writes them, and its parser reads them in the tests.
+// syslogMessage formats an entry as in RFC 5424. It sets the library's fields directly, because its setters silently drop
+// values that they reject. The library does the escaping.
 func syslogMessage(e cluster.Entry, clusterID string, facility uint8) (string, error) {
 	priority := facility*8 + severityOf(e)
 	at := e.Time.UTC().Truncate(time.Microsecond) // as exact as the format can be
@@ -72,7 +72,7 @@ func syslogMessage(e cluster.Entry, clusterID string, facility uint8) (string, e
 	return m.String()
 }
 
-// syslogFrame is a message as RFC 5425, section 4.3, frames it: by its length in octets.
+// syslogFrame prefixes a message with its length in octets (RFC 5425, section 4.3).
 func syslogFrame(message string) []byte {
 	return fmt.Appendf(nil, "%d %s", len(message), message)
 }

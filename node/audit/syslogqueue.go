@@ -12,12 +12,11 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// syslogQueue is what waits on disk for the syslog sink: copies of audit entries, by their numbers. The
-// cursor, up to which the trail was looked through, is written with them, so that after a crash none is
-// missing and none comes twice.
+// syslogQueue stores copies of audit entries for the syslog sink, by sequence number. The cursor, the last entry examined,
+// is written in the same transaction, so that a crash neither loses nor duplicates one.
 type syslogQueue struct {
 	store *store.Store
-	most  int // entries; when they are there, the cursor waits, and the trail itself is the queue
+	most  int // when the queue is full, the cursor stops, and the audit log itself is the queue
 
 	mu     sync.Mutex
 	length int
@@ -27,7 +26,7 @@ type syslogQueue struct {
 }
 
 const (
-	// maxQueued bounds the disk that a sink takes which is away for long: half a gigabyte, or years for most.
+	// maxQueued limits the disk space used while a sink is down: half a gigabyte, which lasts most clusters for years.
 	maxQueued = 500_000
 
 	// copyBatch is how many entries one transaction copies; saveEvery how far the cursor runs ahead of the
@@ -55,8 +54,8 @@ func openSyslogQueue(s *store.Store) (*syslogQueue, error) {
 
 func seqKey(seq uint64) []byte { return binary.BigEndian.AppendUint64(nil, seq) }
 
-// copy takes over what is new in the trail and happened on node. It returns the numbers of entries that
-// were forgotten before they could be copied; from is 0 when there are none.
+// copy queues the new entries of node. It returns the range of entries that were pruned from the audit log before they
+// could be copied; from is 0 if there are none.
 func (q *syslogQueue) copy(s *cluster.State, node string) (from, to uint64, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -66,7 +65,7 @@ func (q *syslogQueue) copy(s *cluster.State, node string) (from, to uint64, err 
 	oldest := s.Audit[0].Seq
 	if q.cursor > 0 && oldest > q.cursor+1 {
 		from, to = q.cursor+1, oldest-1
-		if err := q.save(to, nil); err != nil { // the gap is told once, also where the queue is full
+		if err := q.save(to, nil); err != nil { // report the gap once, even if the queue is full
 			return 0, 0, err
 		}
 	}
@@ -167,7 +166,7 @@ func (q *syslogQueue) drop(seq uint64) (dropped int, err error) {
 	return dropped, err
 }
 
-// waiting tells how many entries wait, and since when the oldest does.
+// waiting returns the number of queued entries, and the time of the oldest.
 func (q *syslogQueue) waiting() (n int, since time.Time) {
 	q.mu.Lock()
 	n = q.length

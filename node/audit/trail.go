@@ -15,8 +15,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Trail is the audit trail as this node checks and signs it. Its own last signature is kept here, outside
-// the replicated state: so a trail that was exchanged for another shows, even one that is whole in itself.
+// A Trail checks and signs the audit log on this node. It stores its last signature outside the replicated state, so that
+// it detects a replaced log, even one that is consistent in itself.
 type Trail struct {
 	h      *acts.Host
 	keys   Keys
@@ -25,8 +25,8 @@ type Trail struct {
 	began time.Time
 
 	mu       sync.Mutex
-	checked  cluster.Entry // the chain was computed again up to here
-	base     uint64        // and from here on
+	checked  cluster.Entry // the last verified entry
+	base     uint64        // the first verified entry
 	damage   string        // what is wrong with the trail; empty: nothing
 	waiting  time.Time     // when the oldest entry without this node's signature was first seen
 	signErr  error         // why the last attempt to sign did not work
@@ -34,14 +34,14 @@ type Trail struct {
 }
 
 const (
-	// signEvery and signAfter say when a node signs: what a forger could still change unnoticed is what
-	// came since. An HSM signs in milliseconds, and each signature is one flush to disk on each node.
+	// signEvery and signAfter set when a node signs; a forger can change only later entries unnoticed.
+	// An HSM signs in milliseconds, and each signature is one flush to disk on each node.
 	signEvery = 10 * time.Minute
 	signAfter = 500 // entries
 	signRetry = time.Minute
 
-	// A new cluster is vouched for before somebody looks: a young trail is signed whenever it is as old again,
-	// from signFirst on. So the founding is one signature, and there are few.
+	// A young log is signed each time its age doubles, starting at signFirst. So a new cluster is signed before
+	// it is first audited, its creation takes one signature, and few follow.
 	signFirst = 5 * time.Second
 
 	// arrival is how long after a start the newest entries may still be missing.
@@ -55,19 +55,19 @@ type ownCheckpoint struct {
 	Statement string
 }
 
-// Keys are what a node proves its word with.
+// Keys gives access to the keys and certificates with which a node signs.
 type Keys interface {
 	Open() bool                     // whether they can be used
 	Signer() (crypto.Signer, error) // the identity key
 	NodeCertificate() []byte        // of the identity key
 
-	// Registered is the hash of the certificate that the cluster has of this node, if it is for that key.
+	// Registered returns the hash of this node's certificate in the state, if it is for that key.
 	Registered(*cluster.State, crypto.Signer) (string, error)
-	// OwnersEver are the owners that may have certified a signature of the trail.
+	// OwnersEver returns the owners that may have certified a signer of the log.
 	OwnersEver(*cluster.State) []*x509.Certificate
 }
 
-// NewTrail is the trail of a node. Its Status tells of y, too.
+// NewTrail returns the Trail of a node. Its Status includes that of y.
 func NewTrail(h *acts.Host, keys Keys, y *Syslog) *Trail {
 	return &Trail{h: h, keys: keys, syslog: y, began: time.Now(), verified: map[string]error{}}
 }
@@ -98,8 +98,7 @@ func (t *Trail) Watch(ctx context.Context) {
 	}
 }
 
-// Look computes the chain of what is new again, compares it with what this node has signed, and raises
-// the alarm once.
+// Look verifies the chain of new entries, compares the log with this node's last signature, and raises an alert once.
 func (t *Trail) Look(ctx context.Context, s *cluster.State) {
 	t.mu.Lock()
 	before := t.damage
@@ -121,8 +120,7 @@ func (t *Trail) Look(ctx context.Context, s *cluster.State) {
 	}
 }
 
-// check computes the chain from the last entry that was checked, or from the oldest where that one is not
-// in the trail any more.
+// check verifies the chain from the last verified entry, or from the oldest if that one is no longer in the log.
 func (t *Trail) check(s *cluster.State) error {
 	if len(s.Audit) == 0 {
 		return nil
@@ -145,8 +143,7 @@ func (t *Trail) check(s *cluster.State) error {
 	return nil
 }
 
-// compare holds the trail against this node's last signature. A trail that ends before it may still be
-// coming in, after a start.
+// compare checks the log against this node's last signature. Shortly after a start, the signed entry may not have arrived yet.
 func (t *Trail) compare(s *cluster.State) error {
 	own, err := store.Get[ownCheckpoint](t.h.Store, store.Trail, store.Single)
 	if errors.Is(err, store.ErrAbsent) {
@@ -164,7 +161,7 @@ func (t *Trail) compare(s *cluster.State) error {
 	return nil
 }
 
-// lastEntry is the newest entry; the zero one where there is none.
+// lastEntry returns the newest entry, or the zero Entry.
 func lastEntry(s *cluster.State) (e cluster.Entry) {
 	if n := len(s.Audit); n > 0 {
 		e = s.Audit[n-1]
@@ -172,7 +169,7 @@ func lastEntry(s *cluster.State) (e cluster.Entry) {
 	return e
 }
 
-// newest is the newest signature of a node that the cluster has.
+// newest returns the newest signature of a node.
 func newest(s *cluster.State, node string) (c cluster.Checkpoint) {
 	for _, other := range s.Checkpoints {
 		if other.Node == node && other.Seq > c.Seq {
@@ -182,7 +179,7 @@ func newest(s *cluster.State, node string) (c cluster.Checkpoint) {
 	return c
 }
 
-// due tells when the node should sign next, if there is something to sign.
+// due returns when the node should sign next, and whether there is anything to sign.
 func (t *Trail) due(s *cluster.State, now time.Time) (time.Time, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -202,8 +199,8 @@ func (t *Trail) due(s *cluster.State, now time.Time) (time.Time, bool) {
 	return t.waiting.Add(min(signEvery, max(signFirst, age))), true
 }
 
-// Sign signs the trail up to its last entry and tells the cluster. It keeps the signature before it does:
-// from then on this node holds the cluster to it.
+// Sign signs the log up to its last entry. It stores the signature before it replicates it: from then on this node
+// requires the cluster's log to match.
 func (t *Trail) Sign(ctx context.Context, s *cluster.State) (err error) {
 	defer func() {
 		t.mu.Lock()
@@ -244,7 +241,7 @@ func (t *Trail) Sign(ctx context.Context, s *cluster.State) (err error) {
 // lastSignature is how long a node that stops tries to sign what is new: a busy disk may need some seconds.
 const lastSignature = 5 * time.Second
 
-// SignLast signs what is new when the node stops, where the cluster can take it.
+// SignLast signs the new entries when the node stops, if there is a quorum.
 func (t *Trail) SignLast() {
 	s := t.h.State()
 	if _, some := t.due(s, time.Now()); !some || !t.keys.Open() || !t.h.Cluster.Status().Quorum {
@@ -257,28 +254,28 @@ func (t *Trail) SignLast() {
 	}
 }
 
-// Damage says what is wrong with the trail; empty: nothing that this node can see.
+// Damage describes what is wrong with the log, or returns "" if this node has found nothing.
 func (t *Trail) Damage() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.damage
 }
 
-// Checked is the range of entries whose chain this node has computed again since it started.
+// Checked returns the range of entries that this node has verified since it started.
 func (t *Trail) Checked() (first, last uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.base, t.checked.Seq
 }
 
-// SignError is why this node could not sign the trail at its last attempt.
+// SignError returns the error of the last attempt to sign.
 func (t *Trail) SignError() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.signErr
 }
 
-// Covering finds the first signature under entry seq or a later one, and verifies it by this node's owner
+// Covering finds the first signature of entry seq or a later one, and verifies it against this node's owner
 // certificate. ok is false when no node has signed that far.
 func (t *Trail) Covering(s *cluster.State, seq uint64) (c cluster.Checkpoint, ok bool, err error) {
 	for _, other := range s.Checkpoints {
@@ -313,5 +310,5 @@ func (t *Trail) Verify(s *cluster.State, c cluster.Checkpoint) error {
 	return err
 }
 
-// mostVerified is as many signatures as a cluster keeps, more or less. A verification takes a millisecond.
+// mostVerified is roughly the number of signatures that a cluster keeps. A verification takes a millisecond.
 const mostVerified = 2000

@@ -27,16 +27,17 @@ type AuditSigned struct {
 	Node  string    `json:"node"`
 	Seq   uint64    `json:"seq"` // 0: it has not signed
 	Time  time.Time `json:"time,omitzero"`
-	Error string    `json:"error,omitempty"` // why the signature does not hold
+	Error string    `json:"error,omitempty"` // why the signature is invalid
 }
 
-// AlertWindow is how long an alert counts as news.
+// AlertWindow is how long an alert counts as recent.
 const AlertWindow = 24 * time.Hour
 
 // Status describes the trail.
 func (t *Trail) Status() AuditStatus {
 	s := t.h.State()
-	st := AuditStatus{Last: lastEntry(s).Seq, Entries: len(s.Audit), Damage: t.Damage(), Signed: []AuditSigned{}, Alerts: RecentAlerts(s, time.Now()), Syslog: t.syslog.Status()}
+	st := AuditStatus{Last: lastEntry(s).Seq, Entries: len(s.Audit), Damage: t.Damage(), Signed: []AuditSigned{},
+		Alerts: RecentAlerts(s, time.Now()), Syslog: t.syslog.Status()}
 	if len(s.Audit) > 0 {
 		st.First = s.Audit[0].Seq
 	}

@@ -3,6 +3,7 @@ package audit
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
@@ -18,7 +19,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Verdict is what Verify found out about an exported audit trail.
+// A Verdict is the result of verifying an exported audit log.
 type Verdict struct {
 	Cluster  string       `json:"cluster"` // id
 	Name     string       `json:"name"`
@@ -34,32 +35,31 @@ type Verdict struct {
 	Exported time.Time    `json:"exported,omitzero"`
 	Findings []string     `json:"findings"` // what is wrong, and where; empty: nothing
 	More     int          `json:"more"`     // findings beyond those listed
-	Notes    []string     `json:"notes"`    // what is right and good to know
+	Notes    []string     `json:"notes"`    // remarks that are not errors
 }
 
-// Signatures are those of one node that fit.
+// Signatures summarizes the valid signatures of one node.
 type Signatures struct {
 	Node  string    `json:"node"`
 	Count int       `json:"count"`
-	Last  uint64    `json:"last"` // entry under the newest
+	Last  uint64    `json:"last"` // the entry that the newest one signs
 	Time  time.Time `json:"time"` // of the newest, as the node says
 }
 
-// Intact tells whether nothing is wrong with the trail. Who vouches for it is another question: Anchored.
+// Intact reports whether there are no findings. It does not prove the origin of the log; see Anchored.
 func (v *Verdict) Intact() bool { return len(v.Findings) == 0 }
 
 const (
 	maxLine     = 1 << 20 // bytes; a header with the identities of 200 nodes has 300 kB, an entry 4
-	maxFindings = 50      // what one person reads; all others are counted
+	maxFindings = 50      // further findings are only counted
 	maxSigners  = 1000    // identities in a header
 	maxOwners   = 100     // owners in a header
 )
 
-// Verify reads an exported audit trail to its end and says what is wrong with it, and where. It needs
-// nothing but the file and, for trust, the owner certificate from elsewhere; without one the signatures
-// are held against the one in the file, which proves nothing about who made it. Where the cluster had other owners
-// before, signatures that rest on those count only if their certificates are given, too: the file comes from one
-// node, and that could have made such an owner up. The error is of reading.
+// Verify reads an exported audit log and reports what is wrong with it, and where. owner must come from a trusted source;
+// if it is nil, the signatures are checked against the certificate in the file, which proves nothing about its origin.
+// Signatures under former owners count only if before has their certificates: the file comes from one node, which could
+// have invented such an owner. Verify returns an error only if reading fails.
 func Verify(r io.Reader, owner *x509.Certificate, before ...*x509.Certificate) (*Verdict, error) {
 	v := &verifier{lines: bufio.NewReaderSize(r, 64<<10), sum: sha256.New(), given: owner, before: before,
 		Verdict: Verdict{Findings: []string{}, Notes: []string{}, Signed: []Signatures{}, Said: []Signatures{}}}
@@ -80,18 +80,18 @@ func Verify(r io.Reader, owner *x509.Certificate, before ...*x509.Certificate) (
 	return &v.Verdict, nil
 }
 
-// verifier is Verify at work.
+// verifier holds the state of Verify.
 type verifier struct {
 	Verdict
 	lines   *bufio.Reader
 	line    int
 	sum     hash.Hash // of all lines up to the end line
 	given   *x509.Certificate
-	before  []*x509.Certificate // owners before it, given as well
+	before  []*x509.Certificate // former owners that the auditor gave
 	signers signers             // all that the file names
-	proved  signers             // those of them for whom an owner vouches that the auditor knows
-	closers signers             // those of them for whom the present owner vouches
-	unknown []*x509.Certificate // owners on which others of them rest
+	proved  signers             // those certified by an owner that the auditor knows
+	closers signers             // those certified by the current owner
+	unknown []*x509.Certificate // the owners that certified the rest
 	header  *header
 	chain   chainCheck
 	signed  tallySignatures
@@ -103,7 +103,7 @@ type verifier struct {
 	endSum  string // of the lines before it
 	cut     bool   // the last line has no newline
 
-	reworded uint64 // first refusal that this program says in other words
+	reworded uint64 // the first refusal that this program words differently
 }
 
 func (v *verifier) report(format string, args ...any) {
@@ -114,8 +114,7 @@ func (v *verifier) report(format string, args ...any) {
 	v.Findings = append(v.Findings, fmt.Sprintf(format, args...))
 }
 
-// readLine returns the next line with its newline. A line that is too long comes as nil: its rest is read
-// and hashed, but not kept.
+// readLine returns the next line with its newline. A line that is too long is read and hashed, but returned as nil.
 func (v *verifier) readLine() ([]byte, error) {
 	v.line++
 	if v.end == "" {
@@ -143,7 +142,7 @@ func (v *verifier) readLine() ([]byte, error) {
 	}
 }
 
-// take reads one line. It returns false when nothing more can be made of the file.
+// take processes one line, and reports whether verification can continue.
 func (v *verifier) take(text []byte) bool {
 	l, err := decodeLine(text)
 	switch {
@@ -182,8 +181,8 @@ func (v *verifier) take(text []byte) bool {
 	return true
 }
 
-// decodeLine reads a line, which must be exactly what encodeLine writes: so no two files say the same, and
-// nothing hides in what a JSON reader skips.
+// decodeLine parses a line, which must be exactly as encodeLine writes it, so that each log has one encoding and
+// nothing can hide in input that a JSON parser skips.
 func decodeLine(text []byte) (l line, err error) {
 	if text == nil {
 		return l, fmt.Errorf("it is longer than %d bytes", maxLine)
@@ -243,7 +242,8 @@ func (v *verifier) begin(h *header) error {
 		case slices.ContainsFunc(v.before, owner.Equal):
 			v.report("the file is from the time of an owner before (SHA-256 %s): to verify it, give that one first", cluster.CertificateHash(owner.Raw))
 		default:
-			v.report("the file names another owner certificate (SHA-256 %s) than the one given: it is of another cluster, or was made up", cluster.CertificateHash(owner.Raw))
+			v.report("the file names another owner certificate (SHA-256 %s) than the one given: it is of another cluster, or was made up",
+				cluster.CertificateHash(owner.Raw))
 		}
 		owner = v.given
 	}
@@ -256,7 +256,7 @@ func (v *verifier) begin(h *header) error {
 	return nil
 }
 
-// checkpoint verifies a signature under the entry before it.
+// checkpoint verifies a signature of the preceding entry.
 func (v *verifier) checkpoint(jws string) {
 	v.count++
 	under := v.chain.latest()
@@ -269,7 +269,7 @@ func (v *verifier) checkpoint(jws string) {
 	case err != nil:
 		v.report("line %d: the signature under entry %d does not hold: %v", v.line, under.Seq, err)
 		return
-	case v.chain.unread != nil: // what it is under cannot be read, which is reported
+	case v.chain.unread != nil: // the signed entry is unreadable, which is reported
 		return
 	case c.Seq != under.Seq:
 		v.report("line %d: %s's signature under entry %d stands after entry %d", v.line, c.Node, c.Seq, under.Seq)
@@ -286,7 +286,7 @@ func (v *verifier) checkpoint(jws string) {
 	v.signed.add(c)
 }
 
-// finish says what only the whole file shows.
+// finish runs the checks that need the whole file.
 func (v *verifier) finish() {
 	if v.header == nil {
 		if v.Intact() {
@@ -335,21 +335,24 @@ func (v *verifier) closing() {
 		v.report("%s of nodes were put into the file after %s exported it", signatures(-n), e.Node)
 	}
 	if whole && v.Intact() && e.SHA256 != v.endSum {
-		v.report("something in the file was changed after %s exported it: the entries fit one another, so it is in the header, in a signature or in the words of a refusal", e.Node)
+		v.report("something in the file was changed after %s exported it: the entries fit one another, "+
+			"so it is in the header, in a signature or in the words of a refusal", e.Node)
 	}
 }
 
-// remarks says what is right and still good to know.
+// remarks adds the notes to the verdict.
 func (v *verifier) remarks() {
 	note := func(format string, args ...any) { v.Notes = append(v.Notes, fmt.Sprintf(format, args...)) }
 	if v.First > 1 {
 		note("the file begins with entry %d; the entries before it are not in it", v.First)
 	}
 	if v.Entries > 0 && v.fitting < v.Last {
-		note("the entries after %d are vouched for by the end line of %s alone", v.fitting, orNobody(v.Exporter))
+		note("the entries after %d are vouched for by the end line of %s alone", v.fitting, cmp.Or(v.Exporter, "nobody"))
 	}
 	if v.reworded > 0 {
-		note("this program says in other words why something was refused, for the first time in entry %d: the file is from another version, or the words were changed; the nodes have signed the code and the values, and not the words", v.reworded)
+		note("this program says in other words why something was refused, for the first time in entry %d: "+
+			"the file is from another version, or the words were changed; "+
+			"the nodes have signed the code and the values, and not the words", v.reworded)
 	}
 	for _, name := range v.signers.nodes() {
 		if v.signed[name] == nil && v.said[name] == nil {
@@ -358,19 +361,14 @@ func (v *verifier) remarks() {
 	}
 	if len(v.Said) > 0 {
 		for _, other := range v.unknown {
-			note("only the node that exported says that the cluster had another owner before (SHA-256 %s), so signatures that rest on that owner are not counted: give its certificate as well, if you have it from somebody you trust", cluster.CertificateHash(other.Raw))
+			note("only the node that exported says that the cluster had another owner before (SHA-256 %s), "+
+				"so signatures that rest on that owner are not counted: give its certificate as well, "+
+				"if you have it from somebody you trust", cluster.CertificateHash(other.Raw))
 		}
 	}
 	if len(v.Signed) == 1 && len(v.signers.nodes()) > 1 {
 		note("all signatures are of %s: anyone who controls it could have made this trail up; compare with an export of another node", v.Signed[0].Node)
 	}
-}
-
-func orNobody(name string) string {
-	if name == "" {
-		return "nobody"
-	}
-	return name
 }
 
 func signatures(n int) string {

@@ -36,7 +36,8 @@ func (a access) grant(f *os.File) error {
 		err = acl.Set(f, a.list())
 	}
 	if errors.Is(err, errors.ErrUnsupported) {
-		return fmt.Errorf("user %d, who runs Keyferry, cannot give a file to user %d and group %d, and this file system has no access control lists: set codes_dir to a directory on a tmpfs", os.Getuid(), a.uid, a.gid)
+		return fmt.Errorf("user %d, who runs Keyferry, cannot give a file to user %d and group %d, "+
+			"and this file system has no access control lists: set codes_dir to a directory on a tmpfs", os.Getuid(), a.uid, a.gid)
 	}
 	return err
 }

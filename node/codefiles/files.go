@@ -1,5 +1,5 @@
-// Package codefiles keeps the files with codes that applications read: whole or not at all, on no disk, and in a place where
-// nobody else can exchange them.
+// Package codefiles manages the files from which applications read codes. They are written atomically, never to a disk, and
+// in a directory where no other user can replace them.
 package codefiles
 
 import (
@@ -21,9 +21,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Files is a directory with codes for applications: one directory for each application, in it one file
-// for each slot. It is on a file system in memory, so that no code ever gets on a disk. Every step goes by
-// file descriptors and follows no symbolic link, so that nobody can have a code written to another place.
+// Files is a directory with one subdirectory for each application, and in it one code file for each slot. It is on a file
+// system in memory, so that no code reaches a disk. Every step uses file descriptors and follows no symbolic link, so that
+// no other user can redirect a write.
 type Files struct {
 	Dir   string // "" where the node has none
 	node  string // whose it is
@@ -34,13 +34,12 @@ type Files struct {
 	written map[string]*os.File
 }
 
-// New is the directory of a node. Each write goes through write, with the name of its place in docs/writes.md.
+// New returns the directory of a node. Each write goes through write, with the name of its place in docs/writes.md.
 func New(dir, node string, write func(place string, write func() error) error) *Files {
 	return &Files{Dir: dir, node: node, write: write, written: map[string]*os.File{}}
 }
 
-// ownerMark is a file that says which node a directory belongs to. Whatever else is in a directory with
-// such a mark is removed when it is not wanted, so there must be no doubt whose it is.
+// ownerMark is a file that names the node that owns the directory. Sweep removes unknown files, so ownership must be certain.
 const ownerMark = ".keyferry"
 
 // ErrNoDir is the error of a node without such a directory.
@@ -48,10 +47,10 @@ var ErrNoDir = errors.New("the configuration of this node has no directory for c
 
 const noLink = unix.O_NOFOLLOW | unix.O_CLOEXEC
 
-// Path is where an application finds the code of a slot.
+// Path returns the path at which an application finds the code of a slot.
 func (c *Files) Path(app, slot string) string { return filepath.Join(c.Dir, app, fileName(slot)) }
 
-// URI is the RFC 7512 URI of a slot's token with that file.
+// URI returns the RFC 7512 URI of a slot's token, with that file as pin-source.
 func (c *Files) URI(app, slot, token string) string {
 	return p11uri.URI{Token: token}.String() + "?pin-source=file:" + strings.ReplaceAll(p11uri.Escape(c.Path(app, slot)), "%2F", "/")
 }
@@ -60,8 +59,8 @@ func isAlphanumeric(c byte) bool {
 	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
 }
 
-// fileName makes a file name of a slot's label. It has no character that a path, a shell or a URI reads in
-// another way, so programs that decode pin-source once, twice or not at all find the same file.
+// fileName escapes a slot's label. The result has no character that is special in a path, a shell or a URI, so
+// programs that decode pin-source once, twice or not at all find the same file.
 func fileName(label string) string {
 	var b strings.Builder
 	for i := range len(label) {
@@ -74,13 +73,13 @@ func fileName(label string) string {
 	return b.String()
 }
 
-// open opens the directory, having made sure that it is in memory and nobody else's. With make it is made
-// where it is not there. fs.ErrNotExist says that there is none.
-func (c *Files) open(make bool) (int, error) {
+// open opens the directory, and checks that it is in memory and belongs to this node. If it is missing, open creates it or
+// returns fs.ErrNotExist.
+func (c *Files) open(create bool) (int, error) {
 	if c.Dir == "" {
 		return -1, ErrNoDir
 	}
-	fd, err := walk(c.Dir, make)
+	fd, err := walk(c.Dir, create)
 	if err != nil {
 		return -1, err
 	}
@@ -92,7 +91,7 @@ func (c *Files) open(make bool) (int, error) {
 }
 
 // walk opens a directory step by step from the root.
-func walk(path string, make bool) (int, error) {
+func walk(path string, create bool) (int, error) {
 	fd, err := unix.Open("/", unix.O_DIRECTORY|noLink, 0)
 	if err != nil {
 		return -1, err
@@ -100,7 +99,7 @@ func walk(path string, make bool) (int, error) {
 	at := "/"
 	for _, part := range strings.Split(strings.Trim(filepath.Clean(path), "/"), "/") {
 		at = filepath.Join(at, part)
-		next, err := step(fd, part, make)
+		next, err := step(fd, part, create)
 		unix.Close(fd)
 		switch {
 		case errors.Is(err, unix.ELOOP), errors.Is(err, unix.ENOTDIR):
@@ -117,10 +116,10 @@ func walk(path string, make bool) (int, error) {
 	return fd, nil
 }
 
-// step opens a directory in another, and makes it there where that is asked for.
-func step(fd int, name string, make bool) (int, error) {
+// step opens a subdirectory of fd, and optionally creates it.
+func step(fd int, name string, create bool) (int, error) {
 	next, err := unix.Openat(fd, name, unix.O_DIRECTORY|noLink, 0)
-	if !make || !errors.Is(err, unix.ENOENT) {
+	if !create || !errors.Is(err, unix.ENOENT) {
 		return next, err
 	}
 	if err := unix.Mkdirat(fd, name, 0o711); err != nil && !errors.Is(err, unix.EEXIST) {
@@ -132,8 +131,7 @@ func step(fd int, name string, make bool) (int, error) {
 	return next, unix.Fchmod(next, 0o711) // whatever the umask: applications must get through, and see nothing else
 }
 
-// private refuses a directory in which others can exchange files. On the way, a directory like /tmp, where
-// nobody can rename what is another's, will do.
+// private refuses a directory in which other users can replace files. A sticky directory like /tmp is accepted as a parent.
 func private(fd int, path string, last bool) error {
 	var st unix.Stat_t
 	if err := unix.Fstat(fd, &st); err != nil {
@@ -148,7 +146,7 @@ func private(fd int, path string, last bool) error {
 	return nil
 }
 
-// Check returns why the directory cannot hold codes, without creating it. Of one that is missing, it judges the place.
+// Check returns why the directory cannot hold codes, without creating it. If it is missing, Check examines its parents.
 func (c *Files) Check() error {
 	fd, err := walk(c.Dir, false)
 	if err == nil {
@@ -197,7 +195,7 @@ func (c *Files) inspect(fd int) (marked bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == halfWritten }) // of a run that ended here
+	names = slices.DeleteFunc(names, func(name string) bool { return name == halfWritten }) // left by an interrupted run
 	if len(names) > 0 {
 		return false, fmt.Errorf("%s contains files that Keyferry did not create: set codes_dir to a directory for Keyferry only", c.Dir)
 	}
@@ -216,7 +214,7 @@ func (c *Files) claim(fd int) error {
 	return f.Close()
 }
 
-// Put writes the code of a slot for an application, unless it is there just so.
+// Put writes the code of a slot for an application, unless the file is up to date.
 func (c *Files) Put(app, slot string, code []byte, d cluster.Delivery, write func(func() error) error) error {
 	uid, gid, err := owner(d)
 	if err != nil {
@@ -273,7 +271,7 @@ func (c *Files) remember(path string, f *os.File) {
 	}
 }
 
-// There tells whether a file with the code of a slot is there for an application.
+// There reports whether the application's code file for a slot exists.
 func (c *Files) There(app, slot string) bool {
 	info, err := os.Lstat(c.Path(app, slot))
 	return err == nil && info.Mode().IsRegular()
@@ -299,7 +297,7 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 		}
 		dir, derr := step(fd, app, false)
 		if derr != nil {
-			err = errors.Join(err, unix.Unlinkat(fd, app, 0)) // no directory: nothing that an application was told of
+			err = errors.Join(err, unix.Unlinkat(fd, app, 0)) // not a directory, so no application uses it
 			continue
 		}
 		files, lerr := list(dir)
@@ -323,10 +321,10 @@ func (c *Files) Sweep(keep func(app, file string) bool) (removed []string, err e
 	return removed, err
 }
 
-// halfWritten is the name of a file until it is whole.
+// halfWritten is the temporary name of a file that is being written.
 const halfWritten = ".new"
 
-// putAt writes a file whole or not at all, and returns it open. It is nobody else's before it has its owner and mode.
+// putAt writes a file atomically, and returns it open. It stays private until it has its owner and mode.
 func (c *Files) putAt(dir int, name string, content []byte, readers access) (f *os.File, err error) {
 	err = c.write("pin-source written", func() (err error) {
 		f, err = createAt(dir, halfWritten, content, readers)
@@ -344,7 +342,7 @@ func (c *Files) putAt(dir int, name string, content []byte, readers access) (f *
 }
 
 func createAt(dir int, name string, content []byte, readers access) (*os.File, error) {
-	unix.Unlinkat(dir, name, 0) // of a run that ended in between
+	unix.Unlinkat(dir, name, 0) // left by an interrupted run
 	fd, err := unix.Openat(dir, name, unix.O_CREAT|unix.O_EXCL|unix.O_RDWR|noLink, 0o600)
 	if err != nil {
 		return nil, err
@@ -360,7 +358,7 @@ func createAt(dir int, name string, content []byte, readers access) (*os.File, e
 	return f, nil
 }
 
-// isAt reports whether the file at path, which is in dir, has just this content and these readers.
+// isAt reports whether the file at path, which is in dir, has exactly this content and these readers.
 func (c *Files) isAt(dir int, path string, content []byte, readers access) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -395,9 +393,9 @@ func readAt(dir int, name string, limit int) ([]byte, error) {
 	return b[:max(n, 0)], err
 }
 
-// list names what is in a directory.
+// list returns the names in a directory.
 func list(fd int) ([]string, error) {
-	again, err := unix.Openat(fd, ".", unix.O_DIRECTORY|noLink, 0) // a position of its own
+	again, err := unix.Openat(fd, ".", unix.O_DIRECTORY|noLink, 0) // with its own offset
 	if err != nil {
 		return nil, err
 	}

@@ -10,10 +10,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mostLinks is how many symbolic links a path may lead through, as for the system.
+// mostLinks limits the symbolic links in a path, as the kernel does.
 const mostLinks = 40
 
-// SafeWay refuses a directory in which, or on the way to which, others than root and the daemon's own user can exchange files.
+// SafeWay refuses a directory if users other than root and the daemon's can replace files in it or in one of its parents.
 func SafeWay(dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -59,7 +59,7 @@ func parts(path string) []string {
 }
 
 func safeStep(path string, last bool) error {
-	fd, err := unix.Open(path, unix.O_PATH|unix.O_DIRECTORY|noLink, 0) // some may be passed, but not read
+	fd, err := unix.Open(path, unix.O_PATH|unix.O_DIRECTORY|noLink, 0) // O_PATH, because some are searchable but not readable
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

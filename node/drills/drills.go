@@ -1,5 +1,5 @@
-// Package drills keeps the list of a drill: which keys of a backup have proved that they could be restored, and why the others have
-// not. It compares them with what the cluster had recorded when the backup was created.
+// Package drills builds the report of a restore drill: which keys of a backup can be restored, and why the others cannot.
+// It compares them with the keys that the cluster had recorded when the backup was created.
 package drills
 
 import (
@@ -20,7 +20,7 @@ import (
 // Recorded are keys that a node had, by slot and fingerprint.
 type Recorded map[string]map[string]cluster.Held
 
-// RecordedBy are the keys that a state has of a node: in some slots, or in all if none is named.
+// RecordedBy returns a node's keys in the given slots, or in all if none is named.
 func RecordedBy(s *cluster.State, node string, slots []string) Recorded {
 	r := Recorded{}
 	for slot, nodes := range s.Keys {
@@ -31,7 +31,7 @@ func RecordedBy(s *cluster.State, node string, slots []string) Recorded {
 	return r
 }
 
-// A List is what happened to each key.
+// A List collects the result for each key.
 type List struct {
 	backup   backup.Manifest
 	recorded Recorded
@@ -44,13 +44,14 @@ func NewList(m backup.Manifest, recorded Recorded) *List {
 	return &List{backup: m, recorded: recorded, seen: map[string]map[string]bool{}}
 }
 
-// Opened adds a key of the backup. result says how it has proved itself, as after an import.
+// Opened adds a key of the backup. result is the outcome of its test, as after an import.
 func (l *List) Opened(slot string, result syncpkg.KeyResult) {
 	if l.seen[slot] == nil {
 		l.seen[slot] = map[string]bool{}
 	}
 	l.seen[slot][result.Fingerprint] = true
-	k := syncpkg.DrilledKey{Slot: slot, Fingerprint: result.Fingerprint, ID: result.ID, Label: acts.Line(result.Label), Result: syncpkg.Proved, Proof: result.Proof, Error: result.Error}
+	k := syncpkg.DrilledKey{Slot: slot, Fingerprint: result.Fingerprint, ID: result.ID, Label: acts.Line(result.Label),
+		Result: syncpkg.Proved, Proof: result.Proof, Error: result.Error}
 	_, known := l.recorded[slot][result.Fingerprint]
 	switch {
 	case result.Result != syncpkg.Imported:
@@ -61,19 +62,20 @@ func (l *List) Opened(slot string, result syncpkg.KeyResult) {
 	l.keys = append(l.keys, k)
 }
 
-// missing are the keys that the node had and the backup has not.
+// missing returns the keys that the node had and the backup lacks.
 func (l *List) missing() (list []syncpkg.DrilledKey) {
 	for slot, keys := range l.recorded {
 		for fp, h := range keys {
 			if !l.seen[slot][fp] {
-				list = append(list, syncpkg.DrilledKey{Slot: slot, Fingerprint: fp, ID: h.ID, Label: acts.Line(h.Label), Result: syncpkg.Missing, Error: acts.Line(l.why(slot, h))})
+				list = append(list, syncpkg.DrilledKey{Slot: slot, Fingerprint: fp, ID: h.ID, Label: acts.Line(h.Label),
+					Result: syncpkg.Missing, Error: acts.Line(l.why(slot, h))})
 			}
 		}
 	}
 	return list
 }
 
-// why says why a key is not in the backup. The manifest counts such keys, and names none.
+// why returns the reason that a key is not in the backup. The manifest counts such keys, and names none.
 func (l *List) why(slot string, h cluster.Held) string {
 	if h.Obstacle != "" {
 		return coverage.ObstacleWords(h.Obstacle)
@@ -92,15 +94,17 @@ func (l *List) why(slot string, h cluster.Held) string {
 	return cmp.Or(strings.Join(reasons, "; "), "it was not on the token when the backup was created")
 }
 
-// Result is the whole list, those with trouble first.
+// Result returns the whole list, with the problems first.
 func (l *List) Result(clusterID, node string, now time.Time) syncpkg.Drill {
 	m := l.backup
 	keys := slices.Concat(l.keys, l.missing())
 	order := map[syncpkg.DrillResult]int{syncpkg.Broken: 1, syncpkg.Missing: 2, syncpkg.Unknown: 3, syncpkg.Proved: 4}
 	slices.SortFunc(keys, func(a, b syncpkg.DrilledKey) int {
-		return cmp.Or(cmp.Compare(order[a.Result], order[b.Result]), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
+		return cmp.Or(cmp.Compare(order[a.Result], order[b.Result]), cmp.Compare(a.Slot, b.Slot),
+			cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
-	return syncpkg.Drill{Cluster: clusterID, Node: node, Time: now, Keys: keys, Backup: syncpkg.DrilledBackup{ID: m.ID, Cluster: m.Cluster.ID, Node: m.Node, Created: m.Created}}
+	return syncpkg.Drill{Cluster: clusterID, Node: node, Time: now, Keys: keys,
+		Backup: syncpkg.DrilledBackup{ID: m.ID, Cluster: m.Cluster.ID, Node: m.Node, Created: m.Created}}
 }
 
 // Explain adds to each missing key which backup has it instead, by the current state. It returns how many need none, because a
@@ -124,7 +128,7 @@ func Explain(d syncpkg.Drill, s *cluster.State) (excused int) {
 	return excused
 }
 
-// Summary is what the cluster is told of a drill.
+// Summary returns the cluster's record of a drill.
 func Summary(id string, by cluster.Actor, d syncpkg.Drill) cluster.Drill {
 	s := cluster.Drill{ID: id, By: by.String(), Backup: d.Backup.ID, From: d.Backup.Node, Made: d.Backup.Created}
 	for _, k := range d.Keys {

@@ -14,12 +14,12 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// Path is where a node tells others about its HSMs. With the query "now" it asks its modules first.
+// Path is the route at which a node reports its HSMs to other nodes. With the query "now" it queries its modules first.
 const Path = "/node/v1/hsms"
 
 const (
-	askEvery  = time.Minute     // how old what is known of a node may become
-	askSoon   = 2 * time.Second // how often it is looked whom to ask
+	askEvery  = time.Minute     // the maximum age of a node's report
+	askSoon   = 2 * time.Second // between checks for nodes that are due
 	askLimit  = 8 * time.Second // for one node, which may have to ask a slow device
 	ownAge    = 30 * time.Second
 	ownAgeNow = time.Second
@@ -32,13 +32,13 @@ type Others interface {
 	Get(ctx context.Context, node, path string, read func(io.Reader) error) error
 }
 
-// HSMs is what this node knows of the HSMs of all nodes. What others have told is stored, since it is wanted when they are offline.
+// HSMs collects the HSM reports of all nodes. They are stored, because they are needed while a node is offline.
 type HSMs struct {
 	h      *acts.Host
 	own    func(ctx context.Context, now bool) []HSM
 	others Others
 
-	looking sync.Mutex // at this node's own
+	looking sync.Mutex // guards mine and mineAt
 	mine    Report
 	mineAt  uint64 // index of the state when mine was created
 
@@ -48,7 +48,7 @@ type HSMs struct {
 	asked  map[string]time.Time // by node
 }
 
-// New reads what was told before. own lists the HSMs of this node; with now it also looks for tokens that its modules do not show yet.
+// New loads the stored reports. own lists the HSMs of this node; with now it also looks for tokens that its modules do not show yet.
 func New(h *acts.Host, others Others, own func(ctx context.Context, now bool) []HSM) *HSMs {
 	o := &HSMs{h: h, own: own, others: others, told: map[string]Report{}, stored: map[string]Report{}, asked: map[string]time.Time{}}
 	reports, err := store.All[Report](h.Store, store.HSMs)
@@ -61,7 +61,7 @@ func New(h *acts.Host, others Others, own func(ctx context.Context, now bool) []
 	return o
 }
 
-// List is the list for people. With now all nodes ask their modules first.
+// List returns the overview of all HSMs. With now, all nodes query their modules first.
 func (o *HSMs) List(ctx context.Context, now bool) Overview {
 	if now {
 		o.ask(ctx, func(string) bool { return true }, Path+"?now")
@@ -86,7 +86,7 @@ func (o *HSMs) Of(ctx context.Context, node string) (r Report, current bool) {
 	return r, !r.Time.Before(asked)
 }
 
-// look is what this node tells. Many may ask at once.
+// look returns this node's report. It is cached, because many nodes may ask at once.
 func (o *HSMs) look(ctx context.Context, now bool) Report {
 	o.looking.Lock()
 	defer o.looking.Unlock()
@@ -101,19 +101,19 @@ func (o *HSMs) look(ctx context.Context, now bool) Report {
 	return o.mine
 }
 
-// Changed says that something has happened to the HSMs of this node.
+// Changed invalidates this node's cached report.
 func (o *HSMs) Changed() {
 	o.looking.Lock()
 	defer o.looking.Unlock()
 	o.mine.Time = time.Time{}
 }
 
-// Serve tells another node.
+// Serve sends this node's report to another node.
 func (o *HSMs) Serve(w http.ResponseWriter, r *http.Request) {
 	acts.Respond(w, http.StatusOK, o.look(r.Context(), r.URL.Query().Has("now")))
 }
 
-// Watch keeps what is known of other nodes up to date.
+// Watch keeps the reports of other nodes up to date.
 func (o *HSMs) Watch(ctx context.Context) {
 	tick := time.NewTicker(askSoon)
 	defer tick.Stop()
@@ -168,7 +168,7 @@ func (o *HSMs) ask(ctx context.Context, due func(node string) bool, path string)
 			defer func() { <-places }()
 			var r Report
 			err := o.others.Get(ctx, node, path, func(from io.Reader) error { return json.NewDecoder(io.LimitReader(from, maxReport)).Decode(&r) })
-			if err != nil { // one that runs an older program cannot tell
+			if err != nil { // older programs lack the route
 				o.h.Log.Debug("a node does not tell about its HSMs", "node", node, "error", err)
 				return
 			}
@@ -177,13 +177,13 @@ func (o *HSMs) ask(ctx context.Context, due func(node string) bool, path string)
 	}
 }
 
-// maxReport bounds what one node tells: a thousand tokens.
+// maxReport limits the size of a report. It fits a thousand tokens.
 const maxReport = 1 << 20
 
-// storeEvery is how far the stored time may be behind, where a node tells the same again and again.
+// storeEvery is how often an unchanged report is stored again, to update its time.
 const storeEvery = time.Hour
 
-// keep stores what a node has told. The time is when it was heard here: clocks differ.
+// keep stores a node's report, with the local time of receipt, because clocks differ.
 func (o *HSMs) keep(node string, r Report) {
 	r.Node, r.Time = node, time.Now().UTC()
 	o.mu.Lock()

@@ -1,4 +1,4 @@
-// Package hsms is the list of the HSMs of all nodes: what they are, whether their slots are connected, and what each needs next.
+// Package hsms lists the HSMs of all nodes: their models, whether their slots are connected, and the next step for each.
 package hsms
 
 import (
@@ -18,7 +18,7 @@ type Overview struct {
 	HSMs      []HSM `json:"hsms"`
 }
 
-// An HSM is what one PKCS#11 module of a node leads to.
+// An HSM is the device behind one PKCS#11 module of a node.
 type HSM struct {
 	Node         string    `json:"node"`
 	Module       string    `json:"module"`
@@ -37,7 +37,7 @@ type HSM struct {
 	Tokens       []Token   `json:"tokens"`
 }
 
-// Needs reports whether somebody has to do something about an HSM or its tokens.
+// Needs reports whether an HSM or one of its tokens needs an operator's attention.
 func (h HSM) Needs() bool {
 	return h.Next != nil || slices.ContainsFunc(h.Tokens, func(t Token) bool { return t.Next != nil })
 }
@@ -62,13 +62,13 @@ type Task struct {
 	Renew bool   `json:"renew,omitempty"`
 }
 
-// Next is what somebody has to do.
+// Next is the next step for an operator.
 type Next struct {
 	Do   string `json:"do"`
 	Text string `json:"text"`
 }
 
-// What there is to do.
+// Values of Next.Do.
 const (
 	StartNode   = "start-node"
 	CheckModule = "check-module"
@@ -103,14 +103,14 @@ var texts = map[string]string{
 
 func next(do string) *Next { return &Next{do, texts[do]} }
 
-// A Report is what a node tells about its HSMs.
+// A Report is a node's description of its HSMs.
 type Report struct {
 	Node string    `json:"node"`
 	Time time.Time `json:"time"`
 	HSMs []HSM     `json:"hsms"`
 }
 
-// list puts together what nodes have told and what the cluster knows of their slots.
+// list combines the reports of the nodes with the cluster's records of their slots.
 func list(s *cluster.State, reports map[string]Report, answers func(node string) bool) Overview {
 	o := Overview{HSMs: []HSM{}}
 	asked := map[Task]bool{} // the certificate of a key is one task, on however many nodes the key is
@@ -155,7 +155,7 @@ func list(s *cluster.State, reports map[string]Report, answers func(node string)
 			switch {
 			case !online:
 				h.Problem, h.Next = "", next(StartNode)
-			case h.Disabled && len(h.Tokens) == 0: // on purpose, and nobody misses it
+			case h.Disabled && len(h.Tokens) == 0: // on purpose, and no slot uses it
 			case h.Disabled:
 				h.Next = next(Enable)
 			case !h.Up:
@@ -183,7 +183,7 @@ func seated(s *cluster.State, node, module string, t Token) bool {
 	return has && seat.Module == module && seat.Serial == t.Serial
 }
 
-// ofSeat is what a slot needs on a node; nil: nothing, or it waits for its HSM.
+// ofSeat returns the next step for a slot on a node, or nil if there is none or its HSM is down.
 func ofSeat(seat cluster.Seat, t Token, up bool) *Next {
 	switch {
 	case !up:
