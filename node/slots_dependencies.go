@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keysync"
 	"github.com/keyferry/keyferry/node/modules"
@@ -66,3 +67,23 @@ func (n *Node) modulesUp() (names []string) {
 	}
 	return names
 }
+
+// ownSlots is the view of this node's slots that the key inventory and key sync use.
+type ownSlots interface {
+	Here() []slots.View
+	Active() []string // labels of those that are open
+	IsOpen(label string) bool
+	Opened(label string) (there, open bool) // whether the node has a token in it, and that was activated
+	Token(label string) (*hsm.Token, error) // of an open slot
+	Module(label string) (*hsm.Module, error)
+	MayRename(ctx context.Context, label string) error
+	FixedKeys(label string) bool // the module lets no key be changed
+	LostReceiver(label string)   // another program has removed the key that receives packages
+}
+
+// openSlots adapts the node's slots for the packages that create keys in them.
+type openSlots struct{ m *Member }
+
+func (s openSlots) Token(label string) (*hsm.Token, error)       { return s.m.Slots.Token(label) }
+func (s openSlots) Intend(fingerprint, kind string)              { s.m.Keys.Intend(fingerprint, kind) }
+func (s openSlots) Look(ctx context.Context, label string) error { return s.m.Keys.Look(ctx, label) }

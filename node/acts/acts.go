@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -249,4 +250,13 @@ func cleaned(s string, limit int) string {
 func IsRefusal(err error) bool {
 	_, ok := errors.AsType[refusal](err)
 	return ok
+}
+
+// KeysOf lists a node's keys for an act. The order is fixed, because an approval covers exactly this list.
+func KeysOf(held cluster.Inventory, prints []string) []cluster.ActKey {
+	list := make([]cluster.ActKey, 0, len(prints))
+	for _, fp := range slices.Sorted(slices.Values(prints)) {
+		list = append(list, cluster.ActKey{Fingerprint: fp, Label: held.Keys[fp].Label})
+	}
+	return list
 }

@@ -2,8 +2,10 @@ package acts
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -62,3 +64,29 @@ type Replica interface {
 	Force(cmd *cluster.ForceRule, actor cluster.Actor) error
 	Close() error
 }
+
+// AwaitState returns the first state for which done reports true. After limit, or when ctx ends, it returns the current state.
+func AwaitState(ctx context.Context, r Replica, limit time.Duration, done func(*cluster.State) bool) *cluster.State {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for {
+		s, changed := r.Watch()
+		if done(s) || ctx.Err() != nil {
+			return s
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Respond writes v as the JSON response to another node.
+func Respond(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	json.NewEncoder(w).Encode(v)
+}
+
+// MaxQuestion limits the size of requests between nodes. It fits a certificate, or a list of 100 nodes.
+const MaxQuestion = 64 << 10

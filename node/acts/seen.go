@@ -122,3 +122,11 @@ func (c Clock) Of(name, here string) string {
 	abs := Clock{Known: c.Known, Ahead: c.Ahead.Abs()}.String()
 	return fmt.Sprintf("the clock of %s is %s %s that of %s", name, abs[:len(abs)-len(" ahead")], what, here)
 }
+
+// Purposes of a ShareNeed.
+const (
+	ForOpening   = "open"    // open the slot
+	ForSwitching = "switch"  // give the token the code of the newest split
+	ForReplacing = "replace" // split the secret for other custodians
+	ForLeaving   = "leave"   // switch the slot to another mode
+)
