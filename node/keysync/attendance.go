@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// attendance remembers since when this node has been able to confirm deletions in each slot without a break: it was running, the
+// attendance records, for each slot, since when this node has been able to confirm deletions without a break: it was running, the
 // slot was open, and the cluster had a quorum. It is not stored, because a restart is a break.
 type attendance struct {
 	mu    sync.Mutex
@@ -14,10 +14,10 @@ type attendance struct {
 
 type stretch struct{ since, last time.Time }
 
-// overslept is how long after the end of a delay the engine must have looked. Later than that, the process was suspended.
+// overslept is the longest that the engine may run late after a delay ends. Beyond that, the process counts as suspended.
 const overslept = 5 * time.Second
 
-// attend notes that the node can confirm deletions in a slot now, and returns since when it can. due are the ends of their delays.
+// attend records that the node can confirm deletions in a slot now, and returns since when. due holds the ends of their delays.
 func (a *attendance) attend(slot string, due map[string]time.Time, now time.Time) (since time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -35,14 +35,12 @@ func (a *attendance) attend(slot string, due map[string]time.Time, now time.Time
 	return s.since
 }
 
-// interrupt notes a break in one slot.
 func (a *attendance) interrupt(slot string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.slots, slot)
 }
 
-// interruptAll notes a break in all slots.
 func (a *attendance) interruptAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

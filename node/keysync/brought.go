@@ -16,21 +16,18 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A receipt can be carried back as a file, like the package it is about: from a node that reaches no other, or not for
-// long. It is believed for its signature alone, so it does not matter who carries it.
+// A node that cannot reach the others can return its receipt as a file. Only the signature is trusted, not the carrier.
 
-// IsReceipt tells by the first bytes of a file that it is to be taken for a receipt and not for a package. It does not
-// take them out of r.
+// IsReceipt reports whether r starts like a receipt rather than a package. It consumes no input.
 func IsReceipt(r *bufio.Reader) bool {
 	first, _ := r.Peek(len(jwsBegins))
 	return string(first) == jwsBegins
 }
 
-// jwsBegins is how each of our JWS begins: the base64url of a brace and a quotation mark (RFC 7515, section 3).
+// jwsBegins starts every JWS of Keyferry: the base64url of a brace and a quotation mark (RFC 7515, section 3).
 const jwsBegins = "eyJ"
 
-// CheckReceipt verifies a receipt by this node's own state: who signed it, and that it is about a package of this
-// cluster.
+// CheckReceipt verifies a receipt against this node's state: its signer, and that it is for a package of this cluster.
 func (y *Receipts) CheckReceipt(r io.Reader) (syncpkg.Receipt, error) {
 	receipt, _, err := y.checkReceipt(r)
 	return receipt, err
@@ -52,8 +49,7 @@ func (y *Receipts) checkReceipt(r io.Reader) (syncpkg.Receipt, string, error) {
 	return receipt, jws, nil
 }
 
-// BringReceipt takes in a receipt that a person has carried here: it verifies it by this node's own state, and tells
-// the cluster. One that is known already changes nothing.
+// BringReceipt verifies an uploaded receipt like CheckReceipt and records it in the cluster. A known receipt changes nothing.
 func (y *Receipts) BringReceipt(ctx context.Context, actor cluster.Actor, r io.Reader) (syncpkg.Receipt, error) {
 	receipt, jws, err := y.checkReceipt(r)
 	if err != nil {
@@ -66,7 +62,8 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor cluster.Actor, r io.R
 	c := &cluster.BringReceipt{Package: p.ID, Slot: p.Slot, Receipt: counted(receipt)}
 	if replicated(jws, p) {
 		c.Receipt.Statement = jws
-	} else if err := y.h.Store.Put(store.Receipts, broughtKey(p.ID, receipt.Node), keptReceipt{Package: p.ID, JWS: jws, Receipt: c.Receipt, Sent: true}); err != nil {
+	} else if err := y.h.Store.Put(store.Receipts, broughtKey(p.ID, receipt.Node),
+		keptReceipt{Package: p.ID, JWS: jws, Receipt: c.Receipt, Sent: true}); err != nil {
 		return receipt, err
 	}
 	y.h.State().Spare(&c.Receipt)
@@ -74,15 +71,14 @@ func (y *Receipts) BringReceipt(ctx context.Context, actor cluster.Actor, r io.R
 	return receipt, err
 }
 
-// broughtKey is where a receipt of another node is kept that is too long for the cluster to carry.
+// broughtKey returns the store key for another node's receipt that is too long to replicate.
 func broughtKey(id, node string) string { return id + "/" + node }
 
-// receiptError says of a receipt that was refused what that means.
 func receiptError(err error) error {
 	return acts.Refusing(fmt.Errorf("the receipt is refused: %w", err))
 }
 
-// notReceipt says what a file is that is no receipt, where that can be told from its first bytes.
+// notReceipt refines err with the type of the file, if its first bytes identify it.
 func notReceipt(file string, err error) error {
 	if !errors.Is(err, syncpkg.ErrMalformed) || strings.HasPrefix(file, jwsBegins) {
 		return err
@@ -93,7 +89,7 @@ func notReceipt(file string, err error) error {
 	return asWhat([]byte(file[:min(len(file), mostMistaken)]), err)
 }
 
-// judgeBrought tells whether a receipt with a good signature is about a package that the cluster knows.
+// judgeBrought checks that a verified receipt is for a known package and comes from one of its receivers.
 func judgeBrought(p cluster.Package, known bool, r syncpkg.Receipt) error {
 	if !known {
 		return fmt.Errorf("the cluster does not know package %s: it is from another cluster, or too old", r.Package)
@@ -107,7 +103,7 @@ func judgeBrought(p cluster.Package, known bool, r syncpkg.Receipt) error {
 	return nil
 }
 
-// about tells whether a receipt is about a package, and not about another one with its id.
+// about checks that r is a receipt for p, and not for another package with the same ID.
 func about(p cluster.Package, r syncpkg.Receipt) error {
 	switch {
 	case r.Package != p.ID:
@@ -132,7 +128,7 @@ func about(p cluster.Package, r syncpkg.Receipt) error {
 	return nil
 }
 
-// counted is what the cluster is told of a receipt, in numbers, and why the first key failed of those that did.
+// counted reduces a receipt to the replicated form: counts by result, and the first error.
 func counted(r syncpkg.Receipt) cluster.Receipt {
 	c := cluster.Receipt{Node: r.Node}
 	for _, k := range r.Keys {
@@ -151,7 +147,7 @@ func counted(r syncpkg.Receipt) cluster.Receipt {
 	return c
 }
 
-// Untold tells whether this node has signed a receipt for a package that the cluster does not know yet.
+// Untold reports whether this node has signed a receipt for a package that the cluster has not recorded yet.
 func (y *Receipts) Untold(id string) bool {
 	_, told := y.h.State().Packages[id].Receipts[y.h.Name()]
 	_, err := store.Get[keptReceipt](y.h.Store, store.Receipts, id)

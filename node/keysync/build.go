@@ -21,7 +21,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A Builder makes packages.
+// A Builder creates packages.
 type Builder struct {
 	h      *acts.Host
 	around Around
@@ -29,22 +29,22 @@ type Builder struct {
 	files  *Files
 }
 
-// Build makes a package with what the named nodes lack; all nodes that can receive one when none is
-// named. With keys it holds only those: each is a fingerprint, an ID or a label. The package is kept on this node and
-// recorded in the cluster.
+// Build creates, stores and records a package with the keys that the named nodes lack, or by default all nodes that can receive one.
+// keys, if given, limits it to these fingerprints, IDs or labels.
 func (y *Builder) Build(ctx context.Context, actor cluster.Actor, slot string, to []string, keys ...string) (*acts.Job, error) {
 	y.settle(ctx, slot, to)
 	return y.buildPlan(ctx, actor, y.Plan, slot, to, keys)
 }
 
-// BuildCertificates makes a package with the certificates that the named nodes lack of keys that they have, as Build does
-// with keys. That way a renewed certificate also comes to keys that cannot leave their tokens.
+// BuildCertificates is like Build, for the missing certificates of keys that the named nodes already have. It also delivers renewed
+// certificates for keys that cannot leave their tokens.
 func (y *Builder) BuildCertificates(ctx context.Context, actor cluster.Actor, slot string, to []string, keys ...string) (*acts.Job, error) {
 	return y.buildPlan(ctx, actor, y.PlanCertificates, slot, to, keys)
 }
 
-func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(string, []string) (coverage.Plan, error), slot string, to, keys []string) (*acts.Job, error) {
-	if err := y.around.Keys.Look(ctx, slot); err != nil { // what was made a moment ago counts
+func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(string, []string) (coverage.Plan, error),
+	slot string, to, keys []string) (*acts.Job, error) {
+	if err := y.around.Keys.Look(ctx, slot); err != nil { // include keys that were just created
 		return nil, err
 	}
 	p, err := plan(slot, to)
@@ -67,7 +67,8 @@ func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(
 	if y.h.State().CoveredAct(buildAct) { // an approval is of exactly these keys for exactly these receivers
 		detail += ", digest " + digestOfPlan(receivers, prints)
 	}
-	build := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail, Kinds: y.h.State().KindsOf(slot, prints)}.Begin("")
+	build := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail,
+		Kinds: y.h.State().KindsOf(slot, prints)}.Begin("")
 	if y.h.State().CoveredAct(buildAct) || y.h.State().CoveredAct("keys.restore") {
 		build.Keys = cluster.ListOf(acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)...)
 		build.Nodes = cluster.ListOf(nodesOf(receivers)...)
@@ -82,7 +83,7 @@ func (y *Builder) buildPlan(ctx context.Context, actor cluster.Actor, plan func(
 	}), nil
 }
 
-// buildAct is what the audit trail and policies call the making of a package.
+// buildAct names the creation of a package in the audit log and in policies.
 const buildAct = "sync.build"
 
 // digestOfPlan binds an approval to exactly these keys and to the keys of exactly these receivers.
@@ -107,19 +108,20 @@ func nodesOf(receivers []coverage.Receiver) []string {
 	return list
 }
 
-// An order is what a package is to hold, and for whom.
+// An order specifies the content and the receivers of a package.
 type order struct {
 	slot      string
 	receivers []coverage.Receiver
 	keys      []string // fingerprints
-	certs     bool     // only the certificates beside them, for who has the keys
-	auto      bool     // it travels by itself
+	certs     bool     // only their certificates, for receivers that have the keys
+	auto      bool     // copied automatically
 }
 
-// build exports the keys, seals and signs the package, keeps it and records it.
+// build exports the keys, then seals, signs, stores and records the package.
 func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *acts.Progress) error {
 	now, slot, receivers := y.h.Now().UTC(), o.slot, o.receivers
-	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: y.h.State().Cluster.ID, Source: y.h.Name(), Slot: slot, Created: now, Expires: now.Add(y.around.Settings.PackageLife())}
+	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: y.h.State().Cluster.ID, Source: y.h.Name(), Slot: slot,
+		Created: now, Expires: now.Add(y.around.Settings.PackageLife())}
 	from, err := y.around.Keys.ForExport(ctx, slot, o.keys)
 	if err != nil {
 		return err
@@ -134,7 +136,7 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *a
 		return err
 	}
 	y.h.Fault("build: exported")
-	for _, r := range receivers { // trust that was removed meanwhile stops it here
+	for _, r := range receivers { // trust may have been removed during the export
 		if !y.h.State().Trusts(r.Node, y.h.Name()) {
 			return acts.Refuse("no package was created: node %s no longer trusts node %s", r.Node, y.h.Name())
 		}
@@ -174,7 +176,7 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *a
 		ID: h.ID, Slot: slot, Receivers: nodes, Keys: prints, SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Auto: o.auto,
 		Listed: from.State.LastReport(slot, prints),
 	}}, actor)
-	// Another node was faster, or a person decided otherwise; unless it is this very record, asked for twice.
+	// Another node was faster, or a user decided otherwise. If the package is recorded, the command was only applied twice.
 	if _, recorded := y.h.State().Packages[h.ID]; o.auto && !recorded && errors.Is(err, cluster.Conflict) {
 		return errors.Join(err, y.files.Discard(staged))
 	}
@@ -188,7 +190,8 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *a
 }
 
 // exportKeys wraps the wanted keys inside the token, for the receivers' tokens.
-func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h syncpkg.Header, receivers []coverage.Receiver, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
+func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h syncpkg.Header, receivers []coverage.Receiver,
+	wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
 	var content syncpkg.Content
 	token, objects := from.Token, from.Objects
 	chosen := chosenKeys(objects, wanted, func(k hsm.Key) bool { return keyforms.Obstacle(k) == "" })
@@ -220,7 +223,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 				continue
 			}
 			content.Keys = append(content.Keys, key)
-			if content.Scheme == hsm.SchemeWhole { // which has one receiver
+			if content.Scheme == hsm.SchemeWhole { // this scheme has one receiver
 				content.PackageKeys[0].Wrapped = append(content.PackageKeys[0].Wrapped, w.Head...)
 			}
 		}
@@ -236,7 +239,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 	return content, nil
 }
 
-// fitting returns how many of some keys a package takes, and says so if that is not all.
+// fitting returns how many of the keys fit in a package, and logs any remainder to pr.
 func fitting(shelf *keyforms.Shelf, keys []hsm.Key, pr *acts.Progress) int {
 	n := shelf.Fitting(keys)
 	if n < len(keys) {
@@ -245,10 +248,10 @@ func fitting(shelf *keyforms.Shelf, keys []hsm.Key, pr *acts.Progress) int {
 	return n
 }
 
-// BindReceivers makes the package key and binds it to the package and each receiver. The context that
-// does so contains the ephemeral key, which the token makes: so it is made first, with the receivers'
-// contexts given as a function of it.
-func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg.Header, receivers []coverage.Receiver, content *syncpkg.Content) (*hsm.Export, error) {
+// BindReceivers creates the package key and binds it to the package and each receiver. The token first creates the ephemeral key,
+// because each receiver's context contains it.
+func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg.Header, receivers []coverage.Receiver,
+	content *syncpkg.Content) (*hsm.Export, error) {
 	scheme := cmp.Or(receivers[0].Keys.Scheme, hsm.Scheme) // all have the same: see sameScheme
 	if scheme == hsm.SchemeRSA {
 		scheme = cmp.Or(coverage.Scheme(y.h.State().Slots[h.Slot], h.Source, receivers[0].Node), scheme)
@@ -274,7 +277,7 @@ func (y *Builder) BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg
 	return exp, nil
 }
 
-// chosenKeys are the wanted keys that are fit for it. One may be on the token under two IDs.
+// chosenKeys returns the wanted keys that satisfy fit, each once: a key may be on the token under two IDs.
 func chosenKeys(o hsm.Objects, wanted []string, fit func(hsm.Key) bool) []hsm.Key {
 	want := make(map[string]bool, len(wanted))
 	for _, fp := range wanted {
@@ -290,7 +293,7 @@ func chosenKeys(o hsm.Objects, wanted []string, fit func(hsm.Key) bool) []hsm.Ke
 	return chosen
 }
 
-// sameScheme refuses receivers that no one package can serve.
+// sameScheme returns an error if the receivers need separate packages.
 func (y *Builder) sameScheme(label string, receivers []coverage.Receiver) error {
 	var nodes, each []string
 	for _, r := range receivers {
@@ -310,7 +313,7 @@ func (y *Builder) sameScheme(label string, receivers []coverage.Receiver) error 
 	return acts.Refuse("%s. Create one for %s", why, strings.Join(each, ", and one for "))
 }
 
-// byScheme parts receivers that need packages of their own, since a package has one scheme. Certificates have none.
+// byScheme groups receivers by wrapping scheme, since a package has only one. Certificates need no scheme.
 func byScheme(slot cluster.Slot, from string, nodes []string, certs bool) [][]string {
 	if certs {
 		return [][]string{nodes}

@@ -14,10 +14,10 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Public data objects: small facts that applications keep beside keys. Which of them nodes hold, and which are to travel; how
-// they do is in takedata.go. They are no keys: no count, no package and no receipt has them.
+// Applications keep public data objects next to their keys. This file decides which ones each node needs; takedata.go copies them.
+// They are not keys, so counts, packages and receipts omit them.
 
-// A DataObject is a public data object of a slot, and what can be said of it on each node that takes part.
+// A DataObject is a public data object of a slot, with its state on each participating node.
 type DataObject struct {
 	Application string                       `json:"application"`
 	Label       string                       `json:"label"`
@@ -27,7 +27,7 @@ type DataObject struct {
 	Reasons     map[string]string            `json:"reasons,omitempty"` // by node: why it is not as it should be, and what to do
 }
 
-// Called is what people call a data object.
+// Called returns the display name of the data object.
 func (d DataObject) Called() string { return called(d.Application, d.Label, d.ObjectID) }
 
 func called(application, label, id string) string {
@@ -37,7 +37,7 @@ func called(application, label, id string) string {
 	return cmp.Or(label, application, id)
 }
 
-// A datum is a data object as all nodes that take part hold it.
+// A datum is a data object across all participating nodes.
 type datum struct {
 	name   string
 	first  cluster.Datum
@@ -47,13 +47,13 @@ type datum struct {
 	keys   func() slotKeys // only of a certificate: see keyless.go
 }
 
-// slotData gathers the objects of one kind in a slot; with a node, only those that it does not have. It is a pure function of the
-// replicated state; its cost is linear in objects times nodes.
+// slotData collects the objects of one kind in a slot, omitting those that the node without already has. It is a pure function of
+// the replicated state; its cost is linear in objects times nodes.
 func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without string) []*datum {
 	var keys func() slotKeys
 	if kind.certificates {
 		keys = sync.OnceValue(func() slotKeys { return keysOf(s.Keys[slot.Label]) })
-	} else if !slot.Sync.Data { // what nodes have reported is outdated
+	} else if !slot.Sync.Data { // the nodes' reports are outdated
 		return nil
 	}
 	all, has, same := map[string]*datum{}, s.Keys[slot.Label][without].Objects(kind.certificates).Held, coverage.SameTokens(slot)
@@ -77,15 +77,15 @@ func slotData(s *cluster.State, slot cluster.Slot, kind objectKind, without stri
 	})
 }
 
-// A dataPlace is what can be said of a data object on one node.
+// A dataPlace is the state of a data object on one node.
 type dataPlace struct {
 	presence coverage.Presence
 	reason   string
-	digest   string   // of the value that is to come
-	from     []string // nodes that can send it; none: it does not come now
+	digest   string   // of the value to copy
+	from     []string // nodes that can send it; empty if it cannot be copied now
 }
 
-// on says whether a node has the object, or how it gets it.
+// on returns whether a node has the object, or how it gets it.
 func (o *datum) on(s *cluster.State, slot cluster.Slot, node string) dataPlace {
 	if o.keys != nil {
 		return o.certificateOn(s, slot, node, o.place(s, slot, node, true))
@@ -93,12 +93,12 @@ func (o *datum) on(s *cluster.State, slot cluster.Slot, node string) dataPlace {
 	return o.place(s, slot, node, false)
 }
 
-// place applies the rules for all objects. Nothing that has a value is given another: people decide which one is right.
+// place applies the rules common to all objects. A value is never overwritten: users decide which one is right.
 func (o *datum) place(s *cluster.State, slot cluster.Slot, node string, certificate bool) dataPlace {
 	inv, seat := s.Keys[slot.Label][node].Objects(certificate), slot.Seats[node]
 	mine, has := inv.Held[o.name]
 	gone, removed := inv.Gone[o.name]
-	for _, other := range o.same[node] { // which may have looked first
+	for _, other := range o.same[node] { // may have listed the shared token first
 		theirs := s.Keys[slot.Label][other].Objects(certificate)
 		if d, there := theirs.Held[o.name]; there && !has {
 			mine, has = d, true
@@ -107,7 +107,7 @@ func (o *datum) place(s *cluster.State, slot cluster.Slot, node string, certific
 			gone, removed = g, true
 		}
 	}
-	var others []string // with a value that is not the one of this node
+	var others []string // nodes with a different value
 	come := dataPlace{presence: coverage.Missing}
 	values := 0
 	for _, value := range slices.Sorted(maps.Keys(o.values)) {
@@ -130,13 +130,15 @@ func (o *datum) place(s *cluster.State, slot cluster.Slot, node string, certific
 	case has && mine.Obstacle != "":
 		return dataPlace{presence: coverage.Present, reason: "it cannot be copied to other nodes: " + mine.Obstacle}
 	case has && len(others) > 0:
-		return dataPlace{presence: coverage.Differs, reason: fmt.Sprintf("%s another value. Nothing is overwritten: delete the wrong one with the program that created it. The right one is then copied", holders(others))}
+		return dataPlace{presence: coverage.Differs, reason: holders(others) +
+			" another value. Nothing is overwritten: delete the wrong one with the program that created it. The right one is then copied"}
 	case has:
 		return dataPlace{presence: coverage.Present}
 	case values > 1:
 		return dataPlace{presence: coverage.Missing, reason: fmt.Sprintf("%s different values: delete the wrong one there first", holders(others))}
 	case values == 0 && removed:
-		return dataPlace{presence: coverage.Removed, reason: fmt.Sprintf("removed on %s at %s; it is copied there again when a program writes it again", node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
+		return dataPlace{presence: coverage.Removed, reason: fmt.Sprintf("removed on %s at %s; it is copied there again when a program writes it again",
+			node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
 	case values == 0:
 		return dataPlace{presence: coverage.Missing, reason: o.stuck}
 	case inv.Problem != "":
@@ -158,12 +160,13 @@ func holders(nodes []string) string {
 	return text.And(nodes) + " have"
 }
 
-// dataObjects are the data objects of a slot where its policy has them travel, by name.
+// dataObjects lists the data objects of a slot by name, if its policy copies them.
 func dataObjects(s *cluster.State, slot cluster.Slot) []DataObject {
 	var list []DataObject
 	nodes := coverage.TakesPart(slot)
 	for _, o := range slotData(s, slot, dataKind, "") {
-		d := DataObject{Application: o.first.Application, Label: o.first.Label, ObjectID: o.first.ObjectID, Size: o.first.Size, Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
+		d := DataObject{Application: o.first.Application, Label: o.first.Label, ObjectID: o.first.ObjectID, Size: o.first.Size,
+			Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
 		for _, node := range nodes {
 			p := o.on(s, slot, node)
 			if d.Nodes[node] = p.presence; p.reason != "" {

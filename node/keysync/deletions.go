@@ -18,17 +18,16 @@ import (
 	"github.com/keyferry/keyferry/node/inventory"
 )
 
-// Where the policy of a slot says so, a key that a program deletes on one node is destroyed on the others after a delay. The node
-// where it was deleted says after the delay whether it is still gone, and orders it then. The rest is as if people had ordered it
-// (obey.go).
+// If the policy of a slot asks for it, a key that a program deletes on one node is destroyed on the others after a delay. The first
+// node then confirms that the key is still gone, which orders its destruction as a user would (obey.go).
 
-// confirmLimit bounds the wait for the cluster to take a confirmation. A node that was cut off must not deliver it when it is back.
+// confirmLimit bounds the wait to commit a confirmation. A node that was cut off must not deliver it after reconnecting.
 const confirmLimit = 10 * time.Second
 
-// absentAfter is how long after the end of a delay other nodes report that the node is not there to confirm it.
+// absentAfter is the grace period after a delay ends, before other nodes report that the confirming node is offline.
 const absentAfter = 2 * time.Second
 
-// followDue begins to confirm or postpone the deletions whose delay has ended, and returns when to look again.
+// followDue starts to confirm or postpone the deletions whose delay has ended, and returns when to check again.
 func (y *engine) followDue(ctx context.Context, s *cluster.State) (again time.Time) {
 	me, now := y.h.Name(), y.h.Now()
 	for label, slot := range s.Slots {
@@ -67,7 +66,7 @@ func (y *engine) followDue(ctx context.Context, s *cluster.State) (again time.Ti
 		if len(confirm) > 0 {
 			again = retry.Soonest(again, y.travel.begin(y.h.Go, "follow/"+label, func() error {
 				err := y.follow(ctx, label, confirm)
-				if err != nil && !errors.Is(err, cluster.Conflict) { // which only says that the clock of this node is ahead
+				if err != nil && !errors.Is(err, cluster.Conflict) { // a conflict only means that this node's clock is ahead
 					y.attendance.interrupt(label)
 				}
 				return err
@@ -80,7 +79,7 @@ func (y *engine) followDue(ctx context.Context, s *cluster.State) (again time.Ti
 	return again
 }
 
-// reportsAbsent reports whether another node is offline, and this one is the first of those that can say so.
+// reportsAbsent reports whether the node absent is offline and this is the first online node that can report it.
 func (y *engine) reportsAbsent(s *cluster.State, slot cluster.Slot, absent string) bool {
 	online := func(node string) bool { return node == y.h.Name() || y.around.Peers.Seen(node).Answers }
 	if online(absent) || s.Follows(&cluster.FollowDeletion{Missed: absent}) != nil {
@@ -91,7 +90,7 @@ func (y *engine) reportsAbsent(s *cluster.State, slot cluster.Slot, absent strin
 	return first >= 0 && nodes[first] == y.h.Name()
 }
 
-// postpone leaves deletions to people that were not confirmed in time. Before protocol 4, the keys then count as removed on their node.
+// postpone leaves deletions that were not confirmed in time to users. Before protocol 4, the keys then count as removed on their node.
 func (y *engine) postpone(ctx context.Context, label string, missed []cluster.Pair) error {
 	var errs []error
 	for _, p := range missed {
@@ -104,9 +103,9 @@ func (y *engine) postpone(ctx context.Context, label string, missed []cluster.Pa
 	return errors.Join(errs...)
 }
 
-// follow has the others delete keys and certificates that were deleted on this node, as far as they are still gone.
+// follow makes the other nodes delete the keys and certificates that were deleted on this node and are still gone.
 func (y *engine) follow(ctx context.Context, label string, prints []string) error {
-	if err := y.around.Keys.Look(ctx, label); err != nil { // tells of those that are there again
+	if err := y.around.Keys.Look(ctx, label); err != nil { // reports those that have reappeared
 		return err
 	}
 	token, err := y.around.Slots.Token(label)
@@ -125,7 +124,7 @@ func (y *engine) follow(ctx context.Context, label string, prints []string) erro
 	due := held.Unconfirmed()
 	slices.Sort(prints)
 	for _, fp := range prints {
-		if at, pending := due[fp]; !pending || at.After(y.h.Now()) { // somebody has decided otherwise meanwhile
+		if at, pending := due[fp]; !pending || at.After(y.h.Now()) { // a user has decided otherwise in the meantime
 			continue
 		}
 		c := &cluster.FollowDeletion{Slot: label, Key: fp}
@@ -142,7 +141,7 @@ func (y *engine) follow(ctx context.Context, label string, prints []string) erro
 	return nil
 }
 
-// Keep keeps keys that a program has deleted on one node, and brings them back there where that needs nobody's approval.
+// Keep cancels the deletion of keys that a program deleted on one node, and restores them there if that needs no approval.
 func (y *Decisions) Keep(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
 	return y.decide(c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(keys, _ []string) error {
 		_, err := y.h.Cluster.Apply(ctx, &cluster.KeepKeys{Slot: c.Slot, Keys: keys}, actor)
@@ -150,7 +149,7 @@ func (y *Decisions) Keep(ctx context.Context, actor cluster.Actor, c Choice) (De
 	})
 }
 
-// FollowNow has the others follow at once, also where a token has lost most of its keys.
+// FollowNow makes the other nodes delete the keys immediately, even if a token has lost most of its keys.
 func (y *Decisions) FollowNow(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
 	before := deletions(y.h.State(), c.Slot)
 	d, err := y.decide(c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(keys, _ []string) error {
@@ -165,7 +164,7 @@ func (y *Decisions) FollowNow(ctx context.Context, actor cluster.Actor, c Choice
 	return d, err
 }
 
-// deletions are the keys of a slot that were deleted on a node, and that others are about to destroy.
+// deletions lists the keys of a slot that were deleted on a node, and that others are about to destroy.
 func deletions(s *cluster.State, label string) []WaitingKey {
 	if s.Slots[label].Sync.Deletions == 0 {
 		return nil
@@ -180,7 +179,8 @@ func deletions(s *cluster.State, label string) []WaitingKey {
 			if d == nil {
 				continue
 			}
-			found[fp] = &WaitingKey{Key: coverage.NameOf(s.Keys[label], fp), Nodes: []string{d.Node}, From: d.On, At: map[string]time.Time{d.Node: d.At}, Reason: d.String(), Deletion: d}
+			found[fp] = &WaitingKey{Key: coverage.NameOf(s.Keys[label], fp), Nodes: []string{d.Node}, From: d.On,
+				At: map[string]time.Time{d.Node: d.At}, Reason: d.String(), Deletion: d}
 			if !d.Certs {
 				found[fp].BackedUp = catalog.FallbackOf(s, label, fp)
 			}
@@ -189,7 +189,7 @@ func deletions(s *cluster.State, label string) []WaitingKey {
 	return byName(found)
 }
 
-// ReadDelay reads how long a deletion waits: "stay", or a number with its unit.
+// ReadDelay parses the delay of deletions: "stay", or a number with a unit.
 func ReadDelay(text string) (seconds int, err error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if text == "stay" {
@@ -200,7 +200,7 @@ func ReadDelay(text string) (seconds int, err error) {
 		number += "h"
 	}
 	d, err := time.ParseDuration(number)
-	if days && d < 365*24*time.Hour { // so many days are too long in hours, too
+	if days && d < 365*24*time.Hour { // avoid overflow: a larger number is also too long as hours
 		d *= 24
 	}
 	if err != nil || d <= 0 || d%time.Second != 0 {
@@ -209,7 +209,7 @@ func ReadDelay(text string) (seconds int, err error) {
 	return int(d / time.Second), nil
 }
 
-// DelayText is a delay as ReadDelay reads it.
+// DelayText formats a delay for ReadDelay.
 func DelayText(seconds int) string {
 	for _, u := range []struct {
 		name string

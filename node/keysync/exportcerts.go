@@ -8,8 +8,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// exportStored describes keys with what is stored with them, for nodes that have the keys. No key material goes with them, so it
-// does not matter whether a key can still leave its token. Where some program is of an earlier protocol, it is certificates only.
+// exportStored exports the names and certificates of keys for nodes that have the keys. It exports no key material, so the keys need
+// not be extractable. Before keyforms.ProtocolStored, it exports only certificates.
 func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
 	objects, protocol := from.Objects, from.State.Protocol()
 	shelf := keyforms.NewShelf(objects, protocol)

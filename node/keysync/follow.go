@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// An update is what a package with names and certificates changes about one key.
+// An update holds the changes that a package makes to the names and certificates of one key.
 type update struct {
 	hsm.Adaptation
 	fp          string
@@ -25,7 +25,7 @@ type update struct {
 	offered, to reconcile.Entry
 }
 
-// follow gives keys on this token the names and certificates from a package, as far as they are the current ones.
+// follow applies the package's names and certificates to existing keys, if they are still current.
 func (r *importRun) follow(ctx context.Context) error {
 	var prints []string
 	for _, k := range r.pkg.Content.Keys {
@@ -69,7 +69,7 @@ func (r *importRun) follow(ctx context.Context) error {
 	return nil
 }
 
-// words say what an update does, for the log of the job.
+// words describes the update for the job log.
 func (u update) words() string {
 	added := slices.DeleteFunc(slices.Clone(u.Like.Certificates), func(c hsm.Certificate) bool {
 		return slices.ContainsFunc(u.Beside, func(der []byte) bool { return bytes.Equal(der, c.DER) })
@@ -87,7 +87,6 @@ func (u update) words() string {
 	return strings.Join(parts, ", ")
 }
 
-// updates plans the changes to some keys.
 func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []update) {
 	reports, have, shelf := r.y.reports(r.slot), keyforms.ByFingerprint(edit.Objects, prints), keyforms.NewShelf(edit.Objects, reconcile.Protocol)
 	for _, k := range r.pkg.Content.Keys {
@@ -156,7 +155,7 @@ func (r *importRun) write(ctx context.Context, list []hsm.Adaptation) (done []st
 	return done, stopped
 }
 
-// fail notes that a key could not be made like that of the source.
+// fail records that a key could not be updated to match the source.
 func (r *importRun) fail(fp string, err error) {
 	i := slices.IndexFunc(r.pkg.Content.Keys, func(k syncpkg.Key) bool { return k.Fingerprint() == fp })
 	k := r.pkg.Content.Keys[i]
@@ -174,7 +173,7 @@ func besideID(o hsm.Objects, id []byte) [][]byte {
 	return list
 }
 
-// incoming is a key of the package without the issuers that were replaced or removed since.
+// incoming returns a key of the package without the issuers that have since been replaced or removed.
 func (r *importRun) incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	in, err := keyforms.Incoming(k)
 	in.Certificates = slices.DeleteFunc(in.Certificates, func(c hsm.Certificate) bool {
@@ -184,13 +183,12 @@ func (r *importRun) incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	return in, err
 }
 
-// reports returns what the nodes have reported of a slot by now.
 func (y *Importer) reports(slot string) *entries.Slot {
 	s := y.h.State()
 	return entries.In(s, s.Slots[slot], y.h.Now())
 }
 
-// follows reports whether the keys of a package that are here already follow it. A backup or a package of protocol 2 only adds certificates.
+// follows reports whether p updates existing keys. A backup or a package of protocol 2 only adds certificates.
 func (y *Importer) follows(p *syncpkg.Package) bool {
 	return y.h.State().Protocol() >= reconcile.Protocol && p.Content.Scheme != syncpkg.SchemeCertificates && p.Head.Header.Source != y.h.Name()
 }

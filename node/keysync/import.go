@@ -30,14 +30,14 @@ type Importer struct {
 	importing
 }
 
-// importing is which slots have an import in progress: one at a time.
+// importing allows one import at a time in each slot.
 type importing struct {
 	mu    sync.Mutex
 	busy  map[string]bool  // by slot
-	retry map[string]pause // by package id: interrupted imports that did not get on
+	retry map[string]pause // by package ID: backoff of interrupted imports
 }
 
-// Acquire takes a slot for an import; release gives it back.
+// Acquire locks a slot for an import until release is called. It reports false if the slot is busy.
 func (i *importing) Acquire(slot string) (release func(), ok bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -52,8 +52,7 @@ func (i *importing) Acquire(slot string) (release func(), ok bool) {
 	}, true
 }
 
-// Import puts the keys of a kept package on this node's token. What is there already is skipped, so that
-// an import can be repeated.
+// Import puts the keys of a stored package on this node's token. It skips existing keys, so it can be repeated.
 func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest string) (*acts.Job, error) {
 	s, err := y.files.Get(digest)
 	if err != nil {
@@ -72,7 +71,7 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	begin := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail}
 	if actor.Kind != cluster.ByNode {
 		begin.Kinds = keyforms.Kinds(y.h.State(), slot, pkg.Content.Keys)
-		if err := y.h.State().CheckUses(begin.Begin(""), actor); err != nil { // so that people are told at once
+		if err := y.h.State().CheckUses(begin.Begin(""), actor); err != nil { // fail before the job starts
 			return nil, err
 		}
 	}
@@ -83,7 +82,7 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	return y.h.Jobs.StartImport(slot, s.Header.ID, actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer release()
 		do := y.h.Acts.Do
-		if actor.Kind != cluster.ByNode { // what a person has carried to a node that is cut off is for that node
+		if actor.Kind != cluster.ByNode { // a user can import on a node that is cut off
 			do = y.h.Acts.DoLocally
 		}
 		return do(ctx, begin, func() error {
@@ -92,7 +91,7 @@ func (y *Importer) Import(ctx context.Context, actor cluster.Actor, digest strin
 	}), nil
 }
 
-// An importRun is one import as it goes on.
+// An importRun holds the state of one import.
 type importRun struct {
 	y       *Importer
 	pkg     *syncpkg.Package
@@ -107,7 +106,7 @@ type importRun struct {
 	changed bool                         // keys that were there have new names or certificates
 }
 
-// attempts is how often an import goes on after the module was restarted under it.
+// attempts limits the tries of an import during which the module restarts.
 const attempts = 3
 
 // run imports, signs the receipt, and restarts applications.
@@ -142,7 +141,8 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor cluster.Act
 		return errors.Join(err, r.giveUp(ctx, err))
 	}
 	report := r.report()
-	pr.Say("%s imported and verified, %d already exist, %s, %d failed", acts.Plural(report.Imported, "key"), report.There, acts.Plural(report.Conflicts, "conflict"), report.Failed)
+	pr.Say("%s imported and verified, %d already exist, %s, %d failed",
+		acts.Plural(report.Imported, "key"), report.There, acts.Plural(report.Conflicts, "conflict"), report.Failed)
 	if report.Unkept = r.compare(ctx); report.Unkept != "" {
 		pr.Say("%s %s", y.h.Name(), report.Unkept)
 	}
@@ -170,8 +170,8 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor cluster.Act
 	return incomplete(report)
 }
 
-// giveUp closes the journal of an import that an error has ended for good, after removing what was half
-// made. After an interruption it stays open, and the node goes on by itself later.
+// giveUp removes incomplete objects and closes the journal after a permanent error. After an interruption the journal stays open,
+// and the node resumes the import later.
 func (r *importRun) giveUp(ctx context.Context, err error) error {
 	if tokens.Interrupted(err) || ctx.Err() != nil {
 		return nil
@@ -188,7 +188,7 @@ func (r *importRun) giveUp(ctx context.Context, err error) error {
 	return r.journal.Close()
 }
 
-// incomplete is the error of an import of which some keys did not arrive.
+// incomplete returns an error if some keys were not imported.
 func incomplete(r *acts.ImportReport) error {
 	if r.Conflicts+r.Failed == 0 {
 		return nil
@@ -197,7 +197,7 @@ func incomplete(r *acts.ImportReport) error {
 		acts.Plural(r.Conflicts+r.Failed, "key"), acts.Plural(r.Conflicts, "conflict"), r.Failed, r.Imported, r.There)
 }
 
-// keys sweeps what an interruption left, decides about each key, and imports in batches.
+// keys cleans up after an interrupted run, decides the action for each key, and imports in batches.
 func (r *importRun) keys(ctx context.Context) error {
 	if err := r.sweep(ctx); err != nil {
 		return err
@@ -260,7 +260,7 @@ func (r *importRun) keys(ctx context.Context) error {
 	return r.batches(ctx, objects, todo)
 }
 
-// sweep removes half-made keys of an interrupted run and remembers what it had begun.
+// sweep removes the incomplete keys of an interrupted run and records which keys it had begun.
 func (r *importRun) sweep(ctx context.Context) error {
 	_, keys, err := journal.Read(r.y.h.Store, r.pkg.Head.Header.ID)
 	if err != nil || len(keys) == 0 {
@@ -276,11 +276,10 @@ func (r *importRun) sweep(ctx context.Context) error {
 	return err
 }
 
-// settle is how long a half-made object must stay as it is before it counts as left behind, and not as
-// just being written by another program.
+// settle is the time that an incomplete object must stay unchanged to count as abandoned: another program may be writing it.
 const settle = 2 * time.Second
 
-// open opens the package key of the key with an index inside the token, by whichever of its transport keys the package is for.
+// open unwraps, inside the token, the package key for the key at index. It tries each transport key of the token.
 func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*hsm.Import, error) {
 	me, content := r.y.h.Name(), r.pkg.Content
 	if _, ok := content.PackageKey(me); !ok {
@@ -296,7 +295,7 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 			continue
 		}
 		envelope := rewrap.Address{Header: r.pkg.Head.Header, Receiver: me, Transport: k.Public}.Envelope(p, k.Ref)
-		if content.Scheme == hsm.SchemeWhole { // each key brings its own
+		if content.Scheme == hsm.SchemeWhole { // each key has its own package key
 			envelope.Scheme, envelope.PackageKey = content.Scheme, nil
 		}
 		var imp *hsm.Import

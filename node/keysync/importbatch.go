@@ -29,7 +29,7 @@ func (r *importRun) batches(ctx context.Context, objects hsm.Objects, todo []int
 	return nil
 }
 
-// opened imports keys that one hsm.Import opens. after is how many more follow.
+// opened imports keys that one hsm.Import opens. after is the number of keys that follow them.
 func (r *importRun) opened(ctx context.Context, objects hsm.Objects, some []int, after int) error {
 	imp, err := r.open(ctx, objects, some[0])
 	if err != nil {
@@ -79,8 +79,7 @@ func (r *importRun) batch(ctx context.Context, imp *hsm.Import, batch []int) err
 	return stopped
 }
 
-// unwrap imports the keys of a batch one by one, so that trust which is removed meanwhile stops it before the next
-// key, and marks those that have proved themselves.
+// unwrap imports a batch key by key, so that removing trust stops it before the next key. It marks the verified keys as done.
 func (r *importRun) unwrap(ctx context.Context, imp *hsm.Import, which []int, send []hsm.Incoming, marks map[int]journal.Key) error {
 	challenge := make([]byte, 32)
 	rand.Read(challenge)

@@ -13,13 +13,12 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// missingCertificates are those that a package brings beside a key which is on the token already, and that are not
-// beside it there. Those that are there and not in the package are nobody's business here: nothing says which are newer. Those
-// that were removed here, or replaced on another node, do not come back.
+// missingCertificates returns the package's certificates for an existing key that the token lacks, except those that were removed
+// here or replaced on another node. Extra certificates on the token are ignored: nothing says which are newer.
 func (y *Importer) missingCertificates(reports *entries.Slot, slot string, k syncpkg.Key, o hsm.Objects) []hsm.Certificate {
 	fp := k.Fingerprint()
 	i := slices.IndexFunc(o.Keys, func(have hsm.Key) bool { return keyforms.Fingerprint(have) == fp })
-	if i < 0 || len(o.Keys[i].ID) == 0 { // without an ID nothing stands beside a key
+	if i < 0 || len(o.Keys[i].ID) == 0 { // a key without an ID has no certificates
 		return nil
 	}
 	return y.missingBeside(reports, slot, k, o.Keys[i].ID, o)
@@ -35,7 +34,7 @@ func (y *Importer) missingBeside(reports *entries.Slot, slot string, k syncpkg.K
 			continue
 		}
 		one, own := hsm.Certificate{ID: id, Label: c.Label, DER: c.DER}, true
-		if c.Exact != nil && c.Exact.ID != k.ID { // an authority's
+		if c.Exact != nil && c.Exact.ID != k.ID { // a CA certificate
 			one.ID, one.Label, _ = keyforms.Names("", "", c.Exact)
 			own = false
 		}
@@ -48,8 +47,7 @@ func (y *Importer) missingBeside(reports *entries.Slot, slot string, k syncpkg.K
 	return missing
 }
 
-// certify adds the certificates that came to a key after it had travelled. The key counts as already there, and one that
-// cannot be added is no reason to hold up the other keys.
+// certify adds missing certificates to an existing key. Failing to add one does not stop the import of other keys.
 func (r *importRun) certify(ctx context.Context, k syncpkg.Key, objects hsm.Objects) error {
 	missing := r.y.missingCertificates(r.reports, r.slot, k, objects)
 	if len(missing) == 0 {

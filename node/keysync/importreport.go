@@ -33,8 +33,8 @@ func (r *importRun) report() *acts.ImportReport {
 	return rep
 }
 
-// compare reads back what the import has put on the token, and says in which attributes that is not what the package
-// names. It fails nothing, since the keys are there and have proved themselves.
+// compare reads the imported keys back and describes the attributes that differ from the package. A difference is not an error,
+// since the keys are present and verified.
 func (r *importRun) compare(ctx context.Context) string {
 	promised, protocol := map[string]cluster.Held{}, r.y.h.State().Protocol()
 	for _, k := range r.pkg.Content.Keys {
@@ -72,7 +72,7 @@ func (t tally) add(names []string) {
 	}
 }
 
-// words are none, or one: "did not keep: start date (2 keys), subject (1 key)".
+// words returns at most one phrase, such as "did not preserve: start date (2 keys), subject (1 key)".
 func (t tally) words(what string, keys int) []string {
 	if len(t) == 0 {
 		return nil

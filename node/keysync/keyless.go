@@ -71,7 +71,7 @@ func storeCertificates(token *hsm.Token, ctx context.Context, list []hsm.Data) e
 	return token.StoreCertificates(ctx, certs)
 }
 
-// slotKeys is what certificates without a key are compared with. It is computed once for a slot, and only where needed.
+// slotKeys indexes the keys of a slot for comparison with certificates without a key. It is computed lazily, once per slot.
 type slotKeys struct {
 	certs       map[[2]string]bool // node and digest of the certificates of keys
 	ids, labels map[string]bool
@@ -90,12 +90,12 @@ func keysOf(held map[string]cluster.Inventory) slotKeys {
 	return k
 }
 
-// withKey reports whether a node has the certificate as one of a key.
+// withKey reports whether the certificate belongs to a key on node.
 func (o *datum) withKey(node string) bool {
 	return o.keys().certs[[2]string{node, o.name[:cluster.CertDigest]}]
 }
 
-// certificateOn adds the rules for certificates to what the rules for all objects say of one on a node.
+// certificateOn refines place, the result of the common rules, with the rules for certificates.
 func (o *datum) certificateOn(s *cluster.State, slot cluster.Slot, node string, place dataPlace) dataPlace {
 	held := s.Keys[slot.Label]
 	missing := func(format string, args ...any) dataPlace {
@@ -110,7 +110,8 @@ func (o *datum) certificateOn(s *cluster.State, slot cluster.Slot, node string, 
 		return dataPlace{presence: coverage.Unknown, reason: node + " has not listed its token yet"}
 	}
 	if gone, removed := held[node].Keyless.Gone[o.name]; removed {
-		return dataPlace{presence: coverage.Removed, reason: fmt.Sprintf("it was deleted on %s at %s and is not copied back", node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
+		return dataPlace{presence: coverage.Removed, reason: fmt.Sprintf("it was deleted on %s at %s and is not copied back",
+			node, gone.At.UTC().Format("2006-01-02 15:04:05 UTC"))}
 	}
 	if o.stuck != "" {
 		return missing("%s", o.stuck)
@@ -131,7 +132,7 @@ func (o *datum) certificateOn(s *cluster.State, slot cluster.Slot, node string, 
 	return place
 }
 
-// clash says why the certificate cannot be put on a node under the names that it has on source; it is empty if it can.
+// clash returns why the certificate cannot be stored on node under its names on source, or "" if it can.
 func (o *datum) clash(held map[string]cluster.Inventory, node, source string) string {
 	d := held[source].Keyless.Held[o.name]
 	switch {
@@ -159,7 +160,7 @@ type KeylessCertificate struct {
 	Reasons map[string]string            `json:"reasons,omitempty"` // by node: why it is not present, and what to do
 }
 
-// Called is what people call the certificate.
+// Called returns the display name of the certificate.
 func (c KeylessCertificate) Called() string { return cmp.Or(c.Label, c.Subject, acts.Short(c.SHA256)) }
 
 // Holders lists the nodes that have the certificate, in order.
@@ -178,7 +179,8 @@ func KeylessCertificates(s *cluster.State, label string, seen func(node string) 
 		slot := s.Slots[name]
 		nodes := coverage.TakesPart(slot)
 		for _, o := range slotData(s, slot, keylessKind, "") {
-			c := KeylessCertificate{Slot: name, Label: o.first.Label, ID: o.first.ObjectID, Subject: o.first.Subject, SHA256: o.name, Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
+			c := KeylessCertificate{Slot: name, Label: o.first.Label, ID: o.first.ObjectID, Subject: o.first.Subject, SHA256: o.name,
+				Nodes: map[string]coverage.Presence{}, Reasons: map[string]string{}}
 			for _, node := range nodes {
 				p := dataPlace{presence: coverage.Unknown, reason: node + " is offline"}
 				if seen(node).Answers {

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// mistaken are files that people take for a package, by how they begin.
+// mistaken lists, by prefix, the types of file that users upload instead of a package.
 var mistaken = []struct{ begin, what string }{
 	{"keyferry-sync-package/1\r", "a package whose line ends were changed by a mail program or an editor: transfer it without conversion"},
 	{"eyJ", "a signed statement, such as a receipt"},
@@ -30,11 +30,11 @@ var mistaken = []struct{ begin, what string }{
 	{"{", "a text in JSON, such as an exported audit trail"},
 }
 
-// mostMistaken is how much of a file tells what it is.
+// mostMistaken is the number of leading bytes that identify the type of a file.
 const mostMistaken = 64
 
-// asWhat says of a file that is no package what it is, where it can be told from its first bytes: people choose the
-// wrong file. Nothing of what is in it is told. An error that is no verdict on the file stays as it is.
+// asWhat refines a package verification error with the type of the file, if its first bytes identify it. It reveals nothing of the
+// content. Other errors are returned unchanged.
 func asWhat(first []byte, err error) error {
 	if _, verdict := errors.AsType[syncpkg.Kind](err); !verdict {
 		return err

@@ -16,10 +16,9 @@ import (
 	"github.com/keyferry/keyferry/node/inventory"
 )
 
-// What people have decided about keys everywhere is done by each node on its own token: keys that are to be destroyed,
-// and keys that are sealed once every node has them.
+// Each node carries out cluster-wide decisions on its own token: it destroys keys, and seals those that every node has.
 
-// obeyDue begins what this node has to do on its tokens by orders and policies, and returns when to look again.
+// obeyDue starts the destruction and sealing that are due on this node, and returns when to check again.
 func (y *engine) obeyDue(ctx context.Context, s *cluster.State) (again time.Time) {
 	me := y.h.Name()
 	doomed := map[string][]string{} // by slot
@@ -44,10 +43,11 @@ func (y *engine) obeyDue(ctx context.Context, s *cluster.State) (again time.Time
 	return again
 }
 
-// destroyHere destroys keys on this node's token, and tells the cluster of each what came of it.
+// destroyHere destroys keys on this node's token and reports each result to the cluster.
 func (y *engine) destroyHere(ctx context.Context, label string, prints []string) error {
 	slices.Sort(prints)
-	destroy := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label, Detail: "by order: " + listed(prints)}
+	destroy := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
+		Detail: "by order: " + listed(prints)}
 	results, err := y.around.Keys.Change(ctx, label, destroy, prints, inventory.DestroyCertain)
 	if err != nil {
 		return err
@@ -79,9 +79,9 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 	return errors.Join(errs...)
 }
 
-// sealable are the keys of a node that every node which takes part has for certain, and that can still leave its token. A node that
-// takes part by name and has no token yet keeps all from being sealed. A single token seals nothing, however
-// many nodes see it: no other could ever have its keys then.
+// sealable returns the extractable keys of a node that every participating node certainly has. A node that the policy names and that
+// has no token yet blocks all sealing. So does having only one token, however many nodes see it: no other token could ever receive
+// the keys.
 func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 	var part []string
 	for name := range s.Nodes {
@@ -107,9 +107,10 @@ func sealable(s *cluster.State, slot cluster.Slot, me string) []string {
 	return prints
 }
 
-// sealHere takes from keys the right to leave this node's token.
+// sealHere makes keys on this node's token not extractable.
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
-	seal := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.seal", Object: "slot/" + label, Detail: "by the policy of the slot: " + listed(prints)}
+	seal := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
+		Detail: "by the policy of the slot: " + listed(prints)}
 	results, err := y.around.Keys.Change(ctx, label, seal, prints, (*hsm.Token).Seal)
 	if err != nil {
 		return err
@@ -126,7 +127,7 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 	return errors.Join(errs...)
 }
 
-// listed names keys by their fingerprints, the first few of many.
+// listed formats the number of keys and their first few fingerprints.
 func listed(prints []string) string {
 	var names []string
 	for _, fp := range prints[:min(len(prints), 5)] {

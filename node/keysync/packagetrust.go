@@ -10,15 +10,15 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// trustees are the nodes that this one takes packages from, sends them to, and believes.
+// trustees decides which nodes this node accepts packages from and sends packages to.
 type trustees struct {
 	h       *acts.Host
 	around  Around
 	vouched vouched
 }
 
-// recorded refuses a package that is signed with a key which its source has no more, unless the cluster knows this
-// very file from then: somebody with the old key cannot have made that record.
+// recorded refuses a package signed with a replaced identity key, unless the cluster has recorded this exact file. A holder of the
+// old key cannot have created that record.
 func (y *trustees) recorded(head *syncpkg.Head, sha256 string) error {
 	s, h := y.h.State(), head.Header
 	_, past, err := y.around.KeyNamed(s.Nodes[h.Source], head.KeyID, y.h.Now())
@@ -26,10 +26,11 @@ func (y *trustees) recorded(head *syncpkg.Head, sha256 string) error {
 		return err
 	}
 	return packageError(&syncpkg.Error{Kind: syncpkg.ErrUntrusted, Err: fmt.Errorf(
-		"package %s is signed with an identity key that node %s has replaced, and the cluster does not know this file: create another package on %s", h.ID, h.Source, h.Source)})
+		"package %s is signed with an identity key that node %s has replaced, and the cluster does not know this file: create another package on %s",
+		h.ID, h.Source, h.Source)})
 }
 
-// trustIn is whom this node takes packages from: members that it trusts.
+// trustIn returns a syncpkg.Trust that accepts this node and the members that it trusts.
 func (y *trustees) trustIn(now time.Time) syncpkg.Trust {
 	members := y.around.MemberKeys(now)
 	return func(clusterID, source, kid string) (*ecdsa.PublicKey, error) {
@@ -41,7 +42,7 @@ func (y *trustees) trustIn(now time.Time) syncpkg.Trust {
 	}
 }
 
-// trusts reports whether there is an edge from this node to source, and what to do where there is none.
+// trusts returns an error with a remedy unless this node trusts source.
 func (y *trustees) trusts(source string) error {
 	const remedy = "if it should, a security officer has to add the trust under \"Cluster\", \"Trust\". Then create another package"
 	e, known := y.h.State().Edge(y.h.Name(), source)
@@ -54,9 +55,8 @@ func (y *trustees) trusts(source string) error {
 	return fmt.Errorf("node %s does not trust node %s; %s", y.h.Name(), source, remedy)
 }
 
-// madeUnder refuses a package that is older than the present trust in its source: an edge that was removed
-// and made again brings nothing back. When a package was made is what the cluster has recorded, by the same
-// clock as the edge; only where there is no record, it is what the package says itself.
+// madeUnder refuses a package that predates the current trust in its source, so that restoring trust revives no package. It uses the
+// creation time that the cluster recorded, by the same clock as the edge, or else the time in the header.
 func (y *trustees) madeUnder(h syncpkg.Header) error {
 	if h.Source == y.h.Name() {
 		return nil
@@ -75,8 +75,7 @@ func (y *trustees) madeUnder(h syncpkg.Header) error {
 		h.ID, made.UTC().Format(time.RFC3339), y.h.Name(), h.Source, e.Since.UTC().Format(time.RFC3339), h.Source)})
 }
 
-// check is what is asked of a package while its keys come in: that its source is trusted now, by the key that
-// signed it, and was when it was made.
+// check verifies during an import that the source and its signing key are trusted now, and were when the package was created.
 func (y *trustees) check(head *syncpkg.Head) error {
 	h := head.Header
 	if _, err := y.trustIn(y.h.Now())(h.Cluster, h.Source, head.KeyID); err != nil {
@@ -85,10 +84,9 @@ func (y *trustees) check(head *syncpkg.Head) error {
 	return y.madeUnder(h)
 }
 
-// mayEnter refuses the keys of a package whose source guards them better than the token here, as levels are now, and those that the
-// HSMs copy themselves.
+// mayEnter refuses a package whose source now has a higher security level than the token here, or whose slot the HSMs replicate.
 func (y *trustees) mayEnter(h syncpkg.Header) error {
-	if y.h.State().Slots[h.Slot].Sync.Mode == cluster.ByDevice && h.Source != y.h.Name() { // else they are from a backup
+	if y.h.State().Slots[h.Slot].Sync.Mode == cluster.ByDevice && h.Source != y.h.Name() { // a package from this node restores a backup
 		return acts.Refuse("the HSMs copy the keys of slot %q themselves, so no package is needed", h.Slot)
 	}
 	if err := y.h.State().CheckLevel(h.Slot, h.ID, h.Source, y.h.Name()); err != nil {
@@ -97,13 +95,13 @@ func (y *trustees) mayEnter(h syncpkg.Header) error {
 	return nil
 }
 
-// judged is when a package was found good, and by what.
+// judged records when a package last passed its check, and with which inputs.
 type judged struct {
 	at time.Time
 	by grounds
 }
 
-// grounds are what of the replicated state decides whether a package is taken.
+// grounds holds the parts of the replicated state that decide whether a package is accepted.
 type grounds struct {
 	member        bool
 	key, identity string // of the source, and its certificate in DER
@@ -118,8 +116,8 @@ func (y *trustees) grounds(h syncpkg.Header) grounds {
 	return grounds{member, n.Key, string(n.Identity), e, s.Packages[h.ID].Created}
 }
 
-// stillTrusted is check, before each key of an import. As long as nothing has changed that decides, it is asked once
-// a second: it verifies two signatures on P-521, which takes as long as a key does.
+// stillTrusted runs check before each key of an import, but only once a second while the inputs are unchanged: its two P-521
+// signatures take as long as importing a key.
 func (r *importRun) stillTrusted() error {
 	by, now := r.y.trust.grounds(r.pkg.Head.Header), r.y.h.Now()
 	if by == r.judged.by && now.Sub(r.judged.at).Abs() < time.Second {

@@ -15,16 +15,18 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Plan looks at what the other nodes lack in a slot of this node. With names, only those are looked at.
+// Plan returns the keys of a slot that the named nodes lack, or by default all other nodes.
 func (y *Builder) Plan(slot string, to []string) (coverage.Plan, error) {
-	return y.plan(coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}}, to, func(_ string, _, theirs cluster.Held) bool { return theirs.Fingerprint == "" })
+	p := coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}}
+	return y.plan(p, to, func(_ string, _, theirs cluster.Held) bool { return theirs.Fingerprint == "" })
 }
 
 // PlanCertificates looks for names and certificates of this node's keys that other nodes have not followed yet.
 func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, error) {
 	s := y.h.State()
 	reports := entries.In(s, s.Slots[slot], y.h.Now())
-	return y.plan(coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}, Certificates: true}, to, func(node string, mine, theirs cluster.Held) bool {
+	p := coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}, Certificates: true}
+	return y.plan(p, to, func(node string, mine, theirs cluster.Held) bool {
 		if !theirs.Entry.IsZero() {
 			return mine.Entry != theirs.Entry && reports.Helps(y.h.Name(), node, mine.Fingerprint)
 		}
@@ -64,7 +66,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 		}
 		for fp, mine := range s.Keys[slot][me].Keys {
 			theirs, has := s.Keys[slot][name].Keys[fp]
-			if !has { // or it has only not listed it yet
+			if !has { // another node with the same token may have listed it first
 				theirs = s.Keys[slot][same.Holder(s.Keys[slot], name, fp)].Keys[fp]
 			}
 			if lacks(name, mine, theirs) {
@@ -77,7 +79,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 	for fp, names := range lacking {
 		h := s.Keys[slot][me].Keys[fp]
 		if p.Certificates && coverage.ObstacleCode(h.Obstacle) != coverage.ObstacleFormat {
-			h.Obstacle = "" // they travel without their key
+			h.Obstacle = "" // certificates are copied without their key
 		}
 		if p.Certificates && pubkey.IsMLDSA(h.Type) && s.Protocol() < cluster.ProtocolMLDSA { // an older receiver would refuse the package
 			h.Obstacle = coverage.ObstacleUpgrade
@@ -89,7 +91,8 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 		if problem == "" && !p.Certificates {
 			names, problem = able(s, slot, names, h.Type)
 		}
-		p.Keys = append(p.Keys, coverage.PlannedKey{Key: coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}, For: names, Problem: problem})
+		key := coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
+		p.Keys = append(p.Keys, coverage.PlannedKey{Key: key, For: names, Problem: problem})
 	}
 	slices.SortFunc(p.Keys, func(a, b coverage.PlannedKey) int {
 		return cmp.Or(cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.ID, b.Key.ID))
@@ -97,7 +100,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 	return p, nil
 }
 
-// able returns those of some nodes that can receive keys of a type. If none can, it returns all, and why.
+// able returns the nodes that can receive keys of a type. If none can, it returns all nodes and the reasons.
 func able(s *cluster.State, slot string, nodes []string, typ string) (list []string, why string) {
 	var reasons []string
 	for _, node := range nodes {
@@ -113,7 +116,7 @@ func able(s *cluster.State, slot string, nodes []string, typ string) (list []str
 	return list, ""
 }
 
-// choose takes the receivers and keys of a plan that can travel.
+// choose selects the receivers and keys of a plan for one package.
 func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []string, err error) {
 	var problems []string
 	for _, r := range p.Receivers {
@@ -159,7 +162,7 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 	return receivers, keys, nil
 }
 
-// sameTypes refuses receivers of which some cannot take a key that is for the others: each imports all that it lacks of a package.
+// sameTypes returns an error if a receiver cannot accept a key that is meant for another: each imports all keys that it lacks.
 func sameTypes(s *cluster.State, slot, from string, receivers []coverage.Receiver, keys []string) error {
 	for _, fp := range keys {
 		var can, cannot []string

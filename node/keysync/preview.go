@@ -18,7 +18,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Preview is what an import of a package would do here.
+// Preview describes the effect that importing a package would have on this node.
 type Preview struct {
 	Staged   coverage.Staged `json:"package"`
 	Keys     []PreviewKey    `json:"keys"`
@@ -35,24 +35,24 @@ type Preview struct {
 	Clock        string    `json:"clock,omitempty"`   // how far the clock of the source is off, if it is
 }
 
-// PreviewKey is one key of a package, and what would become of it.
+// PreviewKey is one key of a package, with the action that an import would take.
 type PreviewKey struct {
 	Key    coverage.KeyName `json:"key"`
 	Action string           `json:"action"`        // ActionImport, ActionSkip, ActionConflict or ActionRefuse
-	Why    string           `json:"why,omitempty"` // of a conflict; or what is added to a key that is there already
+	Why    string           `json:"why,omitempty"` // the reason for a conflict, or what is added to an existing key
 	Certs  int              `json:"certificates"`
 	Usage  string           `json:"usage"`
 }
 
-// What would become of a key.
+// Actions that an import takes for a key.
 const (
 	ActionImport   = "import"
 	ActionSkip     = "already there"
 	ActionConflict = "conflict"
-	ActionRefuse   = "refused" // only its certificates come, and it is not here
+	ActionRefuse   = "refused" // the package has only its certificates, and the token lacks the key
 )
 
-// open opens a kept package: all its checks again, then its content.
+// open verifies a stored package again and decrypts its content.
 func (y *Importer) open(s coverage.Staged) (*syncpkg.Package, error) {
 	sealing, err := y.around.Identity.Sealing()
 	if err != nil {
@@ -134,13 +134,13 @@ func (y *Importer) Here(ctx context.Context, slot string) (hsm.Objects, error) {
 	return token.Objects(ctx, 0, true)
 }
 
-// fromBackup reports whether a package has keys from a backup: the only ones that a node makes for itself.
+// fromBackup reports whether a package restores a backup, the only kind that a node creates for itself.
 func (y *Importer) fromBackup(id, sha256 string) bool {
 	p := y.h.State().Packages[id]
 	return p.Backup != nil && p.SHA256 == sha256
 }
 
-// sourceHolds are the fingerprints that the source of a package holds beside its keys.
+// sourceHolds returns the keys on the source's token, by fingerprint.
 func (y *Importer) sourceHolds(p *syncpkg.Package) map[string]cluster.Held {
 	h := p.Head.Header
 	if h.Source == y.h.Name() {
@@ -149,8 +149,7 @@ func (y *Importer) sourceHolds(p *syncpkg.Package) map[string]cluster.Held {
 	return y.h.State().Keys[h.Slot][h.Source].Keys
 }
 
-// ActionFor compares a key with what is on the token. A key with the same ID or label is a conflict,
-// unless the source itself holds both side by side.
+// ActionFor compares a key with the token. Another key with the same ID or label is a conflict, unless the source holds both.
 func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (action, why string) {
 	id, label, _ := keyforms.Names(k.ID, k.Label, k.Exact) // checked when the package was opened
 	if label == "" {
@@ -166,7 +165,7 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (ac
 	action = ActionImport
 	for _, have := range o.Keys {
 		sameID, sameLabel := len(id) > 0 && bytes.Equal(have.ID, id), label != "" && cmp.Or(have.Label, have.Alias) == label
-		if identity.IsOwn(have.ID) || !sameID && !sameLabel && !bytes.Equal(have.Public, k.Public) { // spares thousands of fingerprints
+		if identity.IsOwn(have.ID) || !sameID && !sameLabel && !bytes.Equal(have.Public, k.Public) { // avoids computing thousands of fingerprints
 			continue
 		}
 		there := keyforms.Fingerprint(have)
@@ -186,7 +185,7 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]cluster.Held) (ac
 	return action, why
 }
 
-// clockNote is a warning where the clock of a node is off, and empty otherwise.
+// clockNote returns a warning if the clock of a node is off, or "".
 func (y *Importer) clockNote(name string) string {
 	c := y.around.Peers.Seen(name).Clock
 	if !c.Past(y.around.Settings.ClockLimit()) {
@@ -195,7 +194,7 @@ func (y *Importer) clockNote(name string) string {
 	return c.Of(name, y.h.Name()) + "; this node's clock decides whether packages and certificates are valid"
 }
 
-// BesideEachOther are the keys of a package that are in conflict with none of the others: they were on one token.
+// BesideEachOther returns the keys of a package as a set for ActionFor. They were on one token, so they do not conflict.
 func BesideEachOther(p *syncpkg.Package) map[string]cluster.Held {
 	held := make(map[string]cluster.Held, len(p.Content.Keys))
 	for _, k := range p.Content.Keys {

@@ -18,8 +18,8 @@ import (
 // This file is for clusters in which some node still speaks protocol 3, where the last change to a key counts as a whole.
 // Package reconcile replaces it (follow.go).
 
-// adapt makes what is stored with keys on this token like what a package says of it: their names, their public key objects and
-// certificates. Certificates that were replaced at the source are removed, and others stay.
+// adapt updates the names, public key objects and certificates of existing keys to match the package. It removes certificates that
+// were replaced at the source, and keeps the others.
 func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 	defer r.y.around.Keys.Pause(r.slot)()
 	a := adapter{state: r.y.h.State(), node: r.y.h.Name(), header: r.pkg.Head.Header, objects: objects}
@@ -42,7 +42,7 @@ func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 			continue
 		}
 		if follower.Told(r.slot, now[fp]).Stored != mine[fp].Stored {
-			continue // somebody has just changed it here, and the cluster is about to learn that
+			continue // just changed here, and not reported yet
 		}
 		if change := a.plan(objects.Keys[i], in, r.y.missingBeside(r.reports, r.slot, k, objects.Keys[i].ID, objects)); change != nil {
 			list = append(list, change.Adaptation)
@@ -52,7 +52,7 @@ func (r *importRun) adapt(ctx context.Context, objects hsm.Objects) error {
 	return r.change(ctx, list, was, like)
 }
 
-// change applies adaptations. was is how their keys are reported so far, and like how they are reported afterwards.
+// change applies adaptations. was and like hold the reported state of their keys before and after.
 func (r *importRun) change(ctx context.Context, list []hsm.Adaptation, was, like map[string]cluster.Held) error {
 	if len(list) == 0 {
 		return nil
@@ -109,7 +109,6 @@ func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) 
 	return a.follow(have, in, theirs)
 }
 
-// follow takes over the names and certificates of the source.
 func (a adapter) follow(have hsm.Key, in hsm.Incoming, like cluster.Held) *adaptation {
 	replaced := a.replaced(keyforms.Fingerprint(have), in.Certificates)
 	return &adaptation{hsm.Adaptation{Key: have, Beside: besideID(a.objects, have.ID), Like: in, Replaced: replaced}, like}

@@ -11,9 +11,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// What became of the keys of an import, and how they prove themselves.
-
-// Judge verifies with this process's own eyes what the worker says of an imported key.
+// Judge verifies the worker's proof for an imported key in this process.
 func Judge(k syncpkg.Key, challenge []byte, a hsm.Arrived) syncpkg.KeyResult {
 	if a.Err != nil {
 		return Result(k, syncpkg.Failed, nil, a.Err)
@@ -30,7 +28,7 @@ func Judge(k syncpkg.Key, challenge []byte, a hsm.Arrived) syncpkg.KeyResult {
 	return Result(k, syncpkg.Imported, &syncpkg.Proof{Kind: syncpkg.ProofSignature, Final: a.Final, Challenge: challenge, Value: a.Proof}, nil)
 }
 
-// prove lets a key that an interrupted run had put on the token prove itself.
+// prove verifies a key that an interrupted run left on the token.
 func (r *importRun) prove(k syncpkg.Key, o hsm.Objects) syncpkg.KeyResult {
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
@@ -38,12 +36,12 @@ func (r *importRun) prove(k syncpkg.Key, o hsm.Objects) syncpkg.KeyResult {
 		if keyforms.Fingerprint(have) != k.Fingerprint() {
 			continue
 		}
-		if k.Class == syncpkg.ClassSecret { // its check value is what identified it
+		if k.Class == syncpkg.ClassSecret { // its check value has already identified it
 			return Result(k, syncpkg.Imported, &syncpkg.Proof{Kind: syncpkg.ProofMAC, Final: true, Value: have.Check}, nil)
 		}
 		proof, err := r.token.Prove(have, challenge)
 		if err != nil {
-			return Result(k, syncpkg.AlreadyThere, nil, nil) // it may not sign; it was proved before it was put there
+			return Result(k, syncpkg.AlreadyThere, nil, nil) // it may not sign, and was verified before it was stored
 		}
 		return Result(k, syncpkg.Imported, &syncpkg.Proof{Kind: syncpkg.ProofSignature, Final: true, Challenge: challenge, Value: proof}, nil)
 	}

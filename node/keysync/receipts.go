@@ -16,15 +16,15 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Receipts are the signed answers to packages: those of this node, and those that others have signed.
+// Receipts signs, stores and fetches the receipts for packages.
 type Receipts struct {
 	h      *acts.Host
 	around Around
 	trust  *trustees
-	told   atomic.Bool // the cluster knows all receipts of this node; false until that was looked at
+	told   atomic.Bool // all local receipts are recorded in the cluster; false until checked
 }
 
-// A keptReceipt is a receipt of this node's own.
+// A keptReceipt is a receipt in this node's store.
 type keptReceipt struct {
 	Package string
 	JWS     string
@@ -32,21 +32,18 @@ type keptReceipt struct {
 	Sent    bool // the cluster has it
 }
 
-// maxReplicated bounds the receipts that the cluster carries whole. Longer ones stay on the node that
-// made them; the others ask for them there.
+// maxReplicated bounds the receipts that are replicated in full. Others fetch longer ones from the node that stores them.
 const maxReplicated = 60 << 10
 
-// maxTogether bounds those of one package together: the cluster remembers 2,000 packages, and each may have a hundred
-// receivers.
+// maxTogether bounds all receipts of one package: the cluster keeps 2,000 packages, each with up to a hundred receivers.
 const maxTogether = 256 << 10
 
-// replicated tells whether the cluster carries a receipt for a package whole.
+// replicated reports whether a receipt is small enough to replicate in full.
 func replicated(jws string, p cluster.Package) bool {
 	return len(jws) <= min(maxReplicated, maxTogether/max(len(p.Receivers), 1))
 }
 
-// sendReceipt signs what arrived and tells the cluster. Once it is signed it is not lost: what the
-// cluster cannot take now it is told later.
+// sendReceipt signs and stores a receipt, then records it in the cluster. If recording fails, flushReceipts retries it.
 func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *acts.ImportReport) error {
 	pik, err := y.around.Identity.Signer()
 	if err != nil {
@@ -64,7 +61,7 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 		kept.Receipt.Statement = jws
 	}
 	if old, err := store.Get[keptReceipt](y.h.Store, store.Receipts, h.ID); err == nil && rep.Imported == 0 && old.Receipt.Imported > 0 {
-		rep.Receipt = old.Sent // a repeated import changes nothing of what the first one proved
+		rep.Receipt = old.Sent // keep the proofs of the first import
 		return nil
 	}
 	if err := y.h.Store.Put(store.Receipts, h.ID, kept); err != nil {
@@ -94,8 +91,8 @@ func (y *Receipts) tellReceipt(ctx context.Context, k keptReceipt) error {
 	return err
 }
 
-// flushReceipts tells the cluster of receipts that it could not take before. It reads all that were ever kept, so it does
-// nothing while there are none of those.
+// flushReceipts records the receipts that the cluster does not have yet. It reads all stored receipts, so it returns early if none
+// is pending.
 func (y *Receipts) flushReceipts(ctx context.Context) error {
 	if y.told.Swap(true) {
 		return nil
@@ -112,8 +109,8 @@ func (y *Receipts) flushReceipts(ctx context.Context) error {
 	return err
 }
 
-// Receipt finds the receipt of a node for a package, by its id or the SHA-256 of its file, and verifies it by this
-// node's own state. Its own it has also while the cluster does not know it.
+// Receipt returns a node's receipt for a package, given by ID or file digest, verified against this node's state. It also finds this
+// node's own receipts that the cluster has not recorded.
 func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receipt, string, error) {
 	p := y.recordOf(id)
 	r, ok := p.Receipts[node]
@@ -122,7 +119,8 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 		r, ok = cluster.Receipt{Node: node, Statement: own.JWS}, err == nil
 	}
 	if !ok {
-		return syncpkg.Receipt{}, "", acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no receipt of node %s for package %s", node, id)})
+		message := fmt.Sprintf("there is no receipt of node %s for package %s", node, id)
+		return syncpkg.Receipt{}, "", acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
 	}
 	jws := r.Statement
 	if jws == "" {
@@ -141,7 +139,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 	return receipt, jws, err
 }
 
-// recordOf is what the cluster knows of a package, by its id or the SHA-256 of its file.
+// recordOf returns the cluster's record of a package, given by ID or file digest.
 func (y *Receipts) recordOf(id string) cluster.Package {
 	s := y.h.State()
 	if p, ok := s.Packages[id]; ok {
@@ -155,8 +153,7 @@ func (y *Receipts) recordOf(id string) cluster.Package {
 	return cluster.Package{}
 }
 
-// fetchReceipt gets a receipt that is too long for the cluster from the node that keeps it: the one that signed it, or
-// the one to which it was brought.
+// fetchReceipt gets a receipt that is too long to replicate from the node at, which signed it or received its upload.
 func (y *Receipts) fetchReceipt(ctx context.Context, id, node, at string) (string, error) {
 	key, path := id, ReceiptPath+id
 	if at != node {
@@ -176,10 +173,10 @@ func (y *Receipts) fetchReceipt(ctx context.Context, id, node, at string) (strin
 
 const ReceiptPath = "/node/v1/receipt/"
 
-// ServeReceipt gives another node a receipt that is too long for the cluster.
+// ServeReceipt serves another node a receipt that is too long to replicate.
 func (y *Receipts) ServeReceipt(w http.ResponseWriter, r *http.Request) {
 	key := r.PathValue("id")
-	if of := r.URL.Query().Get("of"); of != "" { // one that was brought here
+	if of := r.URL.Query().Get("of"); of != "" { // an uploaded receipt of another node
 		key = broughtKey(key, of)
 	}
 	kept, err := store.Get[keptReceipt](y.h.Store, store.Receipts, key)

@@ -26,24 +26,23 @@ import (
 const PackagePath = "/node/v1/package/" // + SHA-256 of the file
 
 const (
-	// fetchLimit bounds one try to fetch a file; what has come by then is kept, and the next try goes on behind it.
+	// fetchLimit bounds one attempt to fetch a file. The next attempt resumes the download.
 	fetchLimit = 2 * time.Minute
 
-	// patience is how long a receiver waits for a source that does not answer, where another node could send the keys.
+	// patience bounds the wait for an unreachable source when another node could send the keys.
 	patience = 10 * time.Second
 
-	// takesAtOnce bounds the slots in which packages are taken at a time. Each import is an act, of which the whole cluster
-	// can have 1,000 under way; with 200 nodes this leaves a part for people.
+	// takesAtOnce bounds the slots that import concurrently. Each import is an act, and the cluster allows 1,000 in progress; with 200
+	// nodes this leaves room for users.
 	takesAtOnce = 4
 )
 
-// receiveDue begins with what has come for this node, slot by slot in the order in which it was made. It returns when
-// to look again.
+// receiveDue starts to import the packages for this node, oldest first in each slot, and returns when to check again.
 func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.Time) {
 	me, now := y.h.Name(), y.h.Now()
 	waiting := map[string][]cluster.Package{}
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
-	expected := map[string]bool{} // what is remembered about other files is of no use any more
+	expected := map[string]bool{} // the state of all other downloads is dropped
 	for _, p := range s.Packages {
 		_, done := p.Receipts[me]
 		_, refused := p.Refusals[me]
@@ -58,7 +57,7 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 		switch until := y.travel.pause(fileOf(p)).until; {
 		case time.Now().Before(until):
 			later(until)
-		case journal.IsOpen(y.h.Store, p.ID): // an import goes on, or will automatically after an interruption
+		case journal.IsOpen(y.h.Store, p.ID): // an import is running, or will resume automatically
 			later(time.Now().Add(resumePause))
 		case y.othersTurn(s, p):
 			later(time.Now().Add(takeOver))
@@ -69,7 +68,7 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 	y.forgetParts(expected)
 	for label, list := range waiting {
 		if y.travel.running("receive/") >= takesAtOnce {
-			break // the end of one has this looked at again
+			break // the engine wakes up when one ends
 		}
 		slices.SortFunc(list, func(a, b cluster.Package) int {
 			return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
@@ -79,8 +78,8 @@ func (y *engine) receiveDue(ctx context.Context, s *cluster.State) (again time.T
 	return again
 }
 
-// othersTurn reports whether another node that sees the same token is to take a package first. When two put a key there at a
-// time, it is there twice; who comes second finds it there, and says so in its receipt.
+// othersTurn reports whether another node with the same token should import a package first. Concurrent imports would store a key
+// twice; the second node finds it present and says so in its receipt.
 func (y *engine) othersTurn(s *cluster.State, p cluster.Package) bool {
 	slot, me := s.Slots[p.Slot], y.h.Name()
 	return slices.ContainsFunc(coverage.SameTokens(slot)[me], func(other string) bool {
@@ -91,12 +90,12 @@ func (y *engine) othersTurn(s *cluster.State, p cluster.Package) bool {
 	})
 }
 
-// fileOf is the name under which the file of a package waits after a try that failed.
+// fileOf returns the backoff key for the file of a package.
 func fileOf(p cluster.Package) string { return filePrefix + p.SHA256 }
 
 const filePrefix = "package/"
 
-// forgetParts drops what has come of files that are not expected any more.
+// forgetParts removes partial downloads that are no longer expected.
 func (y *engine) forgetParts(expected map[string]bool) {
 	y.travel.mu.Lock()
 	defer y.travel.mu.Unlock()
@@ -112,7 +111,7 @@ func (y *Files) part(digest string) string {
 	return filepath.Join(y.around.Dir, "packages", ".part-"+digest)
 }
 
-// AnswersAgain lets a node that was away be asked at once.
+// AnswersAgain retries all downloads immediately, because a node is reachable again.
 func (y *engine) AnswersAgain() {
 	y.travel.mu.Lock()
 	for what, p := range y.travel.paused {
@@ -124,7 +123,7 @@ func (y *engine) AnswersAgain() {
 	y.travel.nudge()
 }
 
-// receiveAll takes packages. One that cannot be had now waits, and keeps no other from being taken.
+// receiveAll imports packages. One that fails is retried later and does not block the others.
 func (y *engine) receiveAll(ctx context.Context, list []cluster.Package) error {
 	for _, p := range list {
 		err := y.take(ctx, p)
@@ -139,7 +138,7 @@ func (y *engine) receiveAll(ctx context.Context, list []cluster.Package) error {
 	return nil
 }
 
-// unwanted says why a package that was right when it was made is not any more: people have changed their mind.
+// unwanted returns an error if the policy or a later decision no longer allows a package.
 func unwanted(s *cluster.State, p cluster.Package, me string) error {
 	slot := s.Slots[p.Slot]
 	policy, inv := slot.Sync, s.Keys[p.Slot][me]
@@ -164,9 +163,9 @@ func unwanted(s *cluster.State, p cluster.Package, me string) error {
 	return nil
 }
 
-// take fetches a package and imports it. What can never be taken is told to the cluster, so that another is made.
+// take fetches and imports a package. It reports a permanent failure to the cluster, so that another package is created.
 func (y *engine) take(ctx context.Context, p cluster.Package) error {
-	if kept, err := store.Get[keptReceipt](y.h.Store, store.Receipts, p.ID); err == nil { // only the cluster does not know it
+	if kept, err := store.Get[keptReceipt](y.h.Store, store.Receipts, p.ID); err == nil { // imported, but not recorded yet
 		return y.receipts.tellReceipt(ctx, kept)
 	}
 	if err := unwanted(y.h.State(), p, y.h.Name()); err != nil {
@@ -177,7 +176,7 @@ func (y *engine) take(ctx context.Context, p cluster.Package) error {
 		return err
 	}
 	if _, told := y.h.State().Packages[p.ID].Receipts[y.h.Name()]; told {
-		return nil // keys that failed stand in the receipt
+		return nil // the receipt lists the keys that failed
 	}
 	if err == nil {
 		return errors.New("the keys are here, but the cluster does not have the receipt yet")
@@ -194,7 +193,7 @@ func (y *engine) bring(ctx context.Context, p cluster.Package) error {
 	if err != nil {
 		return err
 	}
-	if h := s.Header; h.ID != p.ID || h.Source != p.Source || h.Slot != p.Slot { // its import would answer that one, again and again
+	if h := s.Header; h.ID != p.ID || h.Source != p.Source || h.Slot != p.Slot { // importing it would answer the other package, and this one would be retried forever
 		return acts.Refuse("the file that node %s has recorded for it is package %s of node %s for slot %q", p.Source, h.ID, h.Source, h.Slot)
 	}
 	job, err := y.imports.Import(ctx, y.h.Self(), s.SHA256)
@@ -205,14 +204,14 @@ func (y *engine) bring(ctx context.Context, p cluster.Package) error {
 	return err
 }
 
-// notTaken decides what an error means for a package: it is tried again, or given up for another one.
+// notTaken decides whether a package is retried after err, or refused so that another is created.
 func (y *engine) notTaken(ctx context.Context, p cluster.Package, err error) error {
 	if ctx.Err() != nil || journal.IsOpen(y.h.Store, p.ID) {
 		return err
 	}
 	final := acts.IsRefusal(err)
 	unreached := errors.Is(err, errUnreached)
-	lost := y.travel.pause(fileOf(p)).length >= patience // of tries that have failed one after the other
+	lost := y.travel.pause(fileOf(p)).length >= patience // grows with consecutive failures
 	if !final && !(lost && (!unreached || y.others(p))) {
 		return err
 	}
@@ -222,13 +221,14 @@ func (y *engine) notTaken(ctx context.Context, p cluster.Package, err error) err
 	return told
 }
 
-// others tells whether another node than its source could send what is in a package. Of keys that are here it brings the
-// certificates, which any holder can send.
+// others reports whether a node other than the source could send a key of p. For keys that are already here, p carries certificates,
+// which any holder can send.
 func (y *engine) others(p cluster.Package) bool {
 	s, me := y.h.State(), y.h.Name()
 	for node, inv := range s.Keys[p.Slot] {
 		slot := s.Slots[p.Slot]
-		if node == me || node == p.Source || !s.Trusts(me, node) || !slot.Takes(node) || slot.Seats[node].State != cluster.Active || !y.around.Peers.Seen(node).Answers {
+		if node == me || node == p.Source || !s.Trusts(me, node) || !slot.Takes(node) || slot.Seats[node].State != cluster.Active ||
+			!y.around.Peers.Seen(node).Answers {
 			continue
 		}
 		for _, fp := range p.Keys {
@@ -246,8 +246,7 @@ var (
 	errBusy      = errors.New("another import into the slot is running")
 )
 
-// fetch gets the file of a package from its source or, where that does not answer, from another receiver of it, and
-// takes it in as if somebody had brought it.
+// fetch downloads a package from its source, or else from another receiver, and checks it like an upload.
 func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged, error) {
 	if p.Size > maxPackageFile {
 		return coverage.Staged{}, acts.Refuse("the package is said to have %d bytes, which no package has", p.Size)
@@ -260,7 +259,7 @@ func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged,
 	var errs []error
 	for _, node := range nodes {
 		err := y.fetchFrom(ctx, node, p, part)
-		if _, here := errors.AsType[*fs.PathError](err); here { // this node's own disk: what is there of the file only fills it
+		if _, here := errors.AsType[*fs.PathError](err); here { // a local disk error: the partial file only takes space
 			os.Remove(part)
 			return coverage.Staged{}, fmt.Errorf("the package cannot be stored: %w", err)
 		}
@@ -280,7 +279,7 @@ func (y *engine) fetch(ctx context.Context, p cluster.Package) (coverage.Staged,
 	return coverage.Staged{}, errors.Join(errs...)
 }
 
-// keepers are the nodes that may have the file of a package and answer, the source first.
+// keepers returns the reachable nodes that may have the file of a package, the source first.
 func (y *engine) keepers(p cluster.Package) (nodes []string) {
 	if y.around.Peers.Seen(p.Source).Answers {
 		nodes = append(nodes, p.Source)
@@ -293,7 +292,7 @@ func (y *engine) keepers(p cluster.Package) (nodes []string) {
 	return nodes
 }
 
-// fetchFrom gets what is missing of a file from a node. A try that is cut off leaves what has come.
+// fetchFrom downloads the rest of a file from a node. An interrupted download keeps the partial file.
 func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, part string) error {
 	f, err := os.OpenFile(part, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -347,13 +346,13 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p cluster.Package, 
 	if _, here := errors.AsType[*fs.PathError](err); err == nil || here {
 		return err
 	}
-	if n > 0 { // it goes on, however slowly
+	if n > 0 { // any progress resets the backoff
 		y.travel.forgive(fileOf(p))
 	}
 	return fmt.Errorf("%w: node %s: %w", errUnreached, node, err)
 }
 
-// ServePackage gives another node the file of a package that is for it.
+// ServePackage serves the file of a package to one of its receivers.
 func (y *engine) ServePackage(w http.ResponseWriter, r *http.Request) {
 	s, err := store.Get[coverage.Staged](y.h.Store, store.Staged, r.PathValue("digest"))
 	peer, state := cluster.PeerOf(r), y.h.State()

@@ -17,43 +17,43 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A package that is refused before an import begins has changed nothing; but somebody has brought it, and it may
-// be forged. So the audit trail tells of it, without letting whoever uploads files all day fill it.
+// A package that is refused before its import changes nothing, but it may be forged. The audit log therefore records it, with a rate
+// limit so that uploads cannot fill the log.
 
 const (
-	refusedOnce = 24 * time.Hour // the same package for the same reason by the same person: one entry
-	refusedSpan = time.Hour      // within which mostRefused packages of one person get entries
+	refusedOnce = 24 * time.Hour // one entry for the same package, reason and user
+	refusedSpan = time.Hour      // one user gets at most mostRefused entries in this time
 	mostRefused = 20
 )
 
-// A refused package, as one person meets it.
+// refused identifies a refusal by user, package and reason.
 type refused struct {
 	actor cluster.Actor
 	what  string // digest
 	kind  syncpkg.Kind
 }
 
-// refusals are the refused packages that the trail tells of, since the daemon started.
+// refusals limits the audit entries for refused packages. It is not stored.
 type refusals struct {
 	mu    sync.Mutex
 	told  map[refused]time.Time
 	spans map[cluster.Actor]refusedIn
 }
 
-// refusedIn is what one person met within a span.
+// refusedIn counts one user's refusals within refusedSpan.
 type refusedIn struct {
 	began          time.Time
 	told, unlisted int
 }
 
-// listing says what the trail tells of a refused package.
+// listing says whether and how a refusal is audited.
 type listing struct {
 	entry  bool
-	last   bool // no other of this person gets an entry in this span
-	before int  // packages of this person that got none in the span before
+	last   bool // the user's last entry in this window
+	before int  // the user's refusals without an entry in the previous window
 }
 
-// meet counts a refused package. An entry for each of 10,000 files would push everything else out of the trail.
+// meet counts a refusal and applies the rate limit. An entry for each of 10,000 files would push all others out of the log.
 func (r *refusals) meet(p refused, now time.Time) listing {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,9 +77,8 @@ func (r *refusals) meet(p refused, now time.Time) listing {
 	return l
 }
 
-// tellRefused records that somebody met a package that is refused, and how. Where err is not a verdict on the
-// package there is nothing to tell. Of a file without a head it does not say what it holds, nor its digest: it may
-// be anything, also a file with a code in it that somebody took for a package.
+// tellRefused audits a refused package, if err is a verification error. For a file without a head it logs neither content nor
+// digest: the file may be anything, including a code that was uploaded by mistake.
 func (y *Files) tellRefused(ctx context.Context, actor cluster.Actor, how string, head *syncpkg.Head, digest string, err error) {
 	kind, verdict := errors.AsType[syncpkg.Kind](err)
 	if !verdict {
@@ -100,12 +99,12 @@ func (y *Files) tellRefused(ctx context.Context, actor cluster.Actor, how string
 	if l.last {
 		detail = "the last within an hour that gets an entry; " + detail
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second) // also if nobody waits for the answer
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second) // even if the caller has gone
 	defer cancel()
 	y.h.Acts.Note(ctx, actor, cluster.NotePackageRefused, object, cluster.Refused, detail)
 }
 
-// tellRefusedFile is tellRefused of what came in before it was refused.
+// tellRefusedFile is tellRefused for an upload.
 func (y *Files) tellRefusedFile(ctx context.Context, actor cluster.Actor, f *os.File, digest string, err error) {
 	var head *syncpkg.Head
 	if _, seek := f.Seek(0, io.SeekStart); seek == nil {
@@ -114,7 +113,7 @@ func (y *Files) tellRefusedFile(ctx context.Context, actor cluster.Actor, f *os.
 	y.tellRefused(ctx, actor, "brought", head, digest, err)
 }
 
-// tellRefusedKept is tellRefused of a package that is kept here. One that was imported here before is no news.
+// tellRefusedKept is tellRefused for a stored package, unless this node has already imported it.
 func (y *Files) tellRefusedKept(ctx context.Context, actor cluster.Actor, how string, s coverage.Staged, err error) {
 	if _, imported := y.h.State().Packages[s.Header.ID].Receipts[y.h.Name()]; imported {
 		return

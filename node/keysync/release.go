@@ -16,20 +16,17 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Keys that do not travel before a person has said so: those that wait to be released, and those that were removed
-// on a node and may come back.
-
-// Decisions are those of people about how the keys of slots travel, and about keys that wait for their word.
+// Decisions applies users' decisions: the synchronization policies of slots, and what happens to waiting keys.
 type Decisions struct {
 	h      *acts.Host
 	around Around
 }
 
-// Waiting is what people have to decide about the keys of one slot.
+// Waiting lists the keys of one slot that wait for a decision.
 type Waiting struct {
 	Slot     string       `json:"slot"`
 	Mode     string       `json:"mode"`     // the mode of the slot's synchronization policy
-	Releases []WaitingKey `json:"releases"` // keys that go as soon as somebody releases them
+	Releases []WaitingKey `json:"releases"` // keys that are copied once they are released
 	Removed  []WaitingKey `json:"removed"`  // keys that were removed on nodes, and that others still hold
 
 	Deletions []WaitingKey `json:"deletions,omitempty"` // keys that a program has deleted on a node, and that others are about to destroy
@@ -43,7 +40,7 @@ type WaitingKey struct {
 	At     map[string]time.Time `json:"at,omitempty"`   // by node: when it was removed there
 	Reason string               `json:"reason"`         // why it waits, the same for all keys of one policy
 
-	Deletion *coverage.Deletion `json:"deletion,omitempty"` // for a deleted key: what happens unless somebody keeps it
+	Deletion *coverage.Deletion `json:"deletion,omitempty"` // for a deleted key: what happens unless it is kept
 	BackedUp catalog.Fallback   `json:"backed_up,omitzero"` // what can restore a deleted key; zero if only certificates are deleted
 }
 
@@ -121,7 +118,7 @@ func byName(keys map[string]*WaitingKey) []WaitingKey {
 	return list
 }
 
-// A Choice says which of the waiting keys of a slot somebody means.
+// A Choice selects waiting keys of a slot.
 type Choice struct {
 	Slot  string   `json:"slot"`            // the label of the slot; required
 	Keys  []string `json:"keys,omitempty"`  // fingerprints, IDs or labels of waiting keys
@@ -129,7 +126,7 @@ type Choice struct {
 	Nodes []string `json:"nodes,omitempty"` // only for these nodes; by default all for which the keys wait
 }
 
-// Decided is what was done about waiting keys.
+// Decided is the result of a decision about waiting keys.
 type Decided struct {
 	Slot  string   `json:"slot"`
 	Keys  int      `json:"keys"` // the number of keys
@@ -137,11 +134,10 @@ type Decided struct {
 
 	Fingerprints []string `json:"fingerprints,omitempty"` // the fingerprints of the keys
 
-	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what brings back keys that are now deleted everywhere
+	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what can restore the keys that are now deleted everywhere
 }
 
-// Release lets keys travel that wait for a person. They go on their way as soon as a node that holds them can send
-// them.
+// Release allows waiting keys to be copied, as soon as a node that holds them can send them.
 func (y *Decisions) Release(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
 	return y.decide(c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(keys, nodes []string) error {
 		_, err := y.h.Cluster.Apply(ctx, &cluster.ReleaseKeys{Slot: c.Slot, Keys: keys, Nodes: nodes}, actor)
@@ -149,8 +145,7 @@ func (y *Decisions) Release(ctx context.Context, actor cluster.Actor, c Choice) 
 	})
 }
 
-// Restore lets keys come back to nodes where they were removed. Where packages are made by hand, it lets those bring
-// them.
+// Restore allows keys back on nodes where they were removed. In manual mode, it allows packages to contain them.
 func (y *Decisions) Restore(ctx context.Context, actor cluster.Actor, c Choice) (Decided, error) {
 	return y.decide(c, "was removed on a node", func(w Waiting) []WaitingKey { return w.Removed }, func(keys, nodes []string) error {
 		for _, node := range nodes {
@@ -162,8 +157,8 @@ func (y *Decisions) Restore(ctx context.Context, actor cluster.Actor, c Choice) 
 	})
 }
 
-// decide does something for the chosen keys, once for all that have the nodes in common. Where that needs approval it
-// is asked for all of them, and the first request is told.
+// decide calls do for each batch of chosen keys with the same nodes. If approval is needed, it requests it for every batch and
+// returns the first request as the error.
 func (y *Decisions) decide(c Choice, what string, of func(Waiting) []WaitingKey, do func(keys, nodes []string) error) (Decided, error) {
 	s := y.h.State()
 	if _, ok := s.Slots[c.Slot]; !ok {
@@ -196,7 +191,7 @@ func (y *Decisions) decide(c Choice, what string, of func(Waiting) []WaitingKey,
 	return d, waits
 }
 
-// chosen are the waiting keys that are meant, each with the nodes that get it.
+// chosen returns the selected keys of list, each with the nodes that get it.
 func (c Choice) chosen(list []WaitingKey, what string) ([]WaitingKey, error) {
 	if c.All == (len(c.Keys) > 0) {
 		return nil, acts.Refuse("select keys of slot %q, or all", c.Slot)
@@ -238,7 +233,7 @@ func (c Choice) chosen(list []WaitingKey, what string) ([]WaitingKey, error) {
 	return chosen, nil
 }
 
-// meant tells which of the waiting keys has a name.
+// meant resolves a fingerprint, ID or label to one waiting key.
 func meant(list []WaitingKey, name, what string) (fingerprint string, err error) {
 	var found []string
 	for _, k := range list {
@@ -258,13 +253,12 @@ func meant(list []WaitingKey, name, what string) (fingerprint string, err error)
 	return "", fmt.Errorf("%d keys are called %q: name the one you mean by its fingerprint (%s)", len(found), acts.Clipped(name), coverage.Some(found))
 }
 
-// A batch is keys that go to the same nodes.
+// A batch holds the keys of one command, which all go to the same nodes.
 type batch struct{ keys, nodes []string }
 
 // maxBatch bounds the keys of one command, so that it can wait for approval: each takes 67 of 64 Ki bytes.
 const maxBatch = 900
 
-// batches puts together what one command can say.
 func batches(chosen []WaitingKey) []batch {
 	var list []batch
 	open := map[string]int{} // by nodes: the group that has room

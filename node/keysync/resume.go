@@ -11,8 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/journal"
 )
 
-// Resume finishes imports that were interrupted, as soon as their slot is open, and tells the cluster
-// what it missed meanwhile.
+// Resume finishes interrupted imports once their slot is open, and records pending receipts. It runs until ctx is done.
 func (y *Importer) Resume(ctx context.Context) {
 	for {
 		ids, err := journal.List(y.h.Store)
@@ -37,10 +36,9 @@ func (y *Importer) Resume(ctx context.Context) {
 	}
 }
 
-// resumePause is how often the journal is looked at.
 const resumePause = 2 * time.Second
 
-// A pause is how long an interrupted import waits until it is tried again.
+// A pause is the backoff state of a failed operation.
 type pause struct {
 	length time.Duration
 	until  time.Time
@@ -51,14 +49,13 @@ const (
 	mostPause  = 10 * time.Minute
 )
 
-// due tells whether an import may be tried again now.
 func (i *importing) due(id string) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return time.Now().After(i.retry[id].until)
 }
 
-// postpone makes the next try wait, each time longer.
+// postpone doubles the delay before the next attempt.
 func (i *importing) postpone(id string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -68,18 +65,18 @@ func (i *importing) postpone(id string) {
 	i.retry[id] = p
 }
 
-// resumeOne goes on with one import, in a job of the node's own.
+// resumeOne resumes one import, in a job that the node owns.
 func (y *Importer) resumeOne(ctx context.Context, id string) {
 	h, keys, err := journal.Read(y.h.Store, id)
 	if err != nil {
 		return
 	}
 	if _, err := y.around.Slots.Token(h.Slot); err != nil || !y.due(id) {
-		return // it waits for its slot, or for better times
+		return // the slot is closed, or the backoff has not ended
 	}
 	release, ok := y.Acquire(h.Slot)
 	if !ok {
-		return // it is just going on
+		return // an import is running
 	}
 	if !journal.IsOpen(y.h.Store, id) { // it ended before the slot was free
 		release()
@@ -89,7 +86,8 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 		defer release()
 		pr.Say("continuing the import of package %s, which %s started at %s and which was interrupted", id, h.Actor, h.Began.Format(time.RFC3339))
 		detail := fmt.Sprintf("package %s, interrupted; started by %s", id, h.Actor)
-		return y.h.Acts.Do(ctx, acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + h.Slot, Detail: detail}, func() error {
+		resume := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: "sync.import", Object: "slot/" + h.Slot, Detail: detail}
+		return y.h.Acts.Do(ctx, resume, func() error {
 			s, err := y.files.Get(h.File)
 			if err == nil {
 				err = y.run(ctx, s, h.Actor, pr)
@@ -106,7 +104,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 	}
 }
 
-// abandon cleans up after an import that cannot be finished. Keys that had proved themselves stay.
+// abandon cleans up after an import that cannot be finished. Verified keys stay.
 func (y *Importer) abandon(ctx context.Context, id string, h journal.Head, keys []journal.Key, pr *acts.Progress) error {
 	token, err := y.around.Slots.Token(h.Slot)
 	if err != nil {
@@ -120,8 +118,7 @@ func (y *Importer) abandon(ctx context.Context, id string, h journal.Head, keys 
 	return journal.Of(y.h.Store, id).Close()
 }
 
-// DropImports ends imports into a slot that were interrupted, and removes what they have left half made where the token is
-// open.
+// DropImports ends the interrupted imports into a slot and, if the token is open, removes their incomplete objects.
 func (y *Importer) DropImports(ctx context.Context, label string) {
 	ids, err := journal.List(y.h.Store)
 	for _, id := range ids {

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
-// dueToSeal returns those of some sealable keys that wait for no backup.
+// dueToSeal returns the sealable keys among prints that do not wait for a backup.
 func dueToSeal(s *cluster.State, slot cluster.Slot, prints []string) []string {
 	if !slot.Sync.BackupFirst || len(prints) == 0 {
 		return prints
@@ -16,8 +16,7 @@ func dueToSeal(s *cluster.State, slot cluster.Slot, prints []string) []string {
 	return catalog.Sealable(s, slot.Label, prints)
 }
 
-// countSealing counts the keys that nodes seal now under a policy, those that wait for nothing but a backup, and of the first, those
-// that no backup restores.
+// countSealing counts the keys that policy p seals now, those that only wait for a backup, and the due keys that no backup restores.
 func countSealing(s *cluster.State, label string, p cluster.SyncPolicy) (due, waiting, unsaved int) {
 	slot := s.Slots[label]
 	if slot.Sync = p; !p.Seal {
@@ -38,7 +37,7 @@ func countSealing(s *cluster.State, label string, p cluster.SyncPolicy) (due, wa
 	return len(prints), len(all) - len(prints), unsaved
 }
 
-// SealWaits says what a key waits for before it is sealed; empty if it is sealed, or is not to be.
+// SealWaits returns what a key waits for before it is sealed, or "" if it is sealed or will not be.
 func SealWaits(s *cluster.State, label, fingerprint string) string {
 	slot, open := s.Slots[label], false
 	for node, inventory := range s.Keys[label] {

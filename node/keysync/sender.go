@@ -17,11 +17,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Keys that travel by themselves: this node sends what others lack whenever it is its turn, and takes what is for
-// it (receiver.go). Both sides look at the replicated state only, and everything that they have begun can be found
-// there or in the journal again, so there is nothing that a crash could lose.
-
-// An engine sends what others lack and takes what is for this node, without people.
+// An engine copies keys automatically: it sends what other nodes lack when it is this node's turn, and imports the packages for this
+// node (receiver.go). All its progress is in the replicated state or the journal, so a crash loses nothing.
 type engine struct {
 	h        *acts.Host
 	around   Around
@@ -36,8 +33,7 @@ type engine struct {
 	attendance attendance
 }
 
-// A porter does what the engine decides on, between a node's tokens and package files: the engine itself. A simulation of more
-// nodes than there are HSMs has one of its own.
+// A porter moves keys between tokens and package files. The engine implements it; simulations with more nodes than HSMs replace it.
 type porter interface {
 	build(ctx context.Context, actor cluster.Actor, o order, pr *acts.Progress) error
 	bring(ctx context.Context, p cluster.Package) error
@@ -47,48 +43,47 @@ func (y *engine) build(ctx context.Context, actor cluster.Actor, o order, pr *ac
 	return y.builder.build(ctx, actor, o, pr)
 }
 
-// Idle reports whether nothing is being sent, and nobody has nudged the engine since it last looked for work.
+// Idle reports whether nothing is being sent and no nudge is pending.
 func (y *engine) Idle() bool { return y.travel.idle() }
 
-// HasFailed notes that tries to get a package have failed for some time.
+// HasFailed sets the backoff of a package as if fetching it had been failing for long.
 func (y *engine) HasFailed(p cluster.Package, long time.Duration) {
 	y.travel.mu.Lock()
 	defer y.travel.mu.Unlock()
 	y.travel.paused[fileOf(p)] = pause{length: long}
 }
 
-// Nudge has the engine look for work now.
+// Nudge makes the engine check for work now.
 func (y *engine) Nudge() { y.travel.nudge() }
 
 const (
-	// sendPause and sendShare bound what looking for work costs: the state may change many times a second.
+	// sendPause and sendShare bound the cost of checking for work: the state may change many times a second.
 	sendPause = 20 * time.Millisecond
-	sendShare = 20          // a look of 5 ms is followed by a pause of 100 ms
-	sendSaved = time.Second // of such pauses are made in advance while nothing happens, so that one key does not wait at each step
+	sendShare = 20          // a check of 5 ms is followed by a pause of 100 ms
+	sendSaved = time.Second // idle time counts toward later pauses up to this, so one key does not wait at each step
 	idleMost  = time.Minute
-	fullPause = 2 * time.Second // before it is looked again whether a full disk has room
+	fullPause = 2 * time.Second // between checks of a full disk
 
-	// takeOver is how long a node that is not the first of those that could send a key waits for each one before it
-	// that answers. One that does not answer is not waited for.
+	// takeOver is the time that a possible sender of a key waits for each reachable sender that ranks before it.
 	takeOver = 10 * time.Second
 
-	// maxTravelling bounds the keys of one package that travels by itself, so that a receiver that stops begins again
-	// with little, and others see that it goes on.
+	// maxTravelling bounds the keys of an automatic package, so that an interrupted receiver repeats little and others see progress.
 	maxTravelling = 500
 )
 
-// travel is what this node does by itself about packages, slot by slot.
+// travel tracks the engine's running tasks and their backoff.
 type travel struct {
 	mu      sync.Mutex
 	wake    chan struct{}
 	busy    map[string]bool                       // by "send/" or "receive/" and slot: one round at a time
-	paused  map[string]pause                      // by the same, and by "package/" and SHA-256: what failed waits
+	paused  map[string]pause                      // backoff by the same keys, and by "package/" and SHA-256
 	noticed map[string]map[cluster.Pair]time.Time // by slot: when this node first saw that a key is due
 	census  map[string]*coverage.Census           // by slot
 }
 
 func newTravel() travel {
-	return travel{wake: make(chan struct{}, 1), busy: map[string]bool{}, paused: map[string]pause{}, noticed: map[string]map[cluster.Pair]time.Time{}, census: map[string]*coverage.Census{}}
+	return travel{wake: make(chan struct{}, 1), busy: map[string]bool{}, paused: map[string]pause{},
+		noticed: map[string]map[cluster.Pair]time.Time{}, census: map[string]*coverage.Census{}}
 }
 
 func (t *travel) nudge() {
@@ -98,8 +93,7 @@ func (t *travel) nudge() {
 	}
 }
 
-// begin runs f for a slot unless it is running for it already, or waits after a failure. What fails waits longer each
-// time before it is begun again. It returns when that will be.
+// begin starts f as the task what, unless that is running or backing off. It then returns when the backoff ends.
 func (t *travel) begin(run func(task func()), what string, f func() error) (again time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -118,10 +112,9 @@ func (t *travel) begin(run func(task func()), what string, f func() error) (agai
 	return time.Time{}
 }
 
-// idle reports whether nothing is being sent, and the last nudge was heard.
 func (t *travel) idle() bool { return len(t.wake) == 0 && t.running("send/") == 0 }
 
-// running counts what goes on of one kind.
+// running counts the running tasks whose name starts with kind.
 func (t *travel) running(kind string) (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,7 +126,7 @@ func (t *travel) running(kind string) (n int) {
 	return n
 }
 
-// ended makes what has failed wait, longer each time.
+// ended resets the backoff of a task after success, and doubles it after an error.
 func (t *travel) ended(what string, err error, most time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -147,14 +140,13 @@ func (t *travel) ended(what string, err error, most time.Duration) {
 	t.paused[what] = p
 }
 
-// pause is how long something waits after its last failure, and until when.
 func (t *travel) pause(what string) pause {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.paused[what]
 }
 
-// forgive lets what failed be tried at once, because something has changed.
+// forgive resets the backoff of the given tasks.
 func (t *travel) forgive(what ...string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -163,7 +155,7 @@ func (t *travel) forgive(what ...string) {
 	}
 }
 
-// forgiveAll lets everything be tried at once.
+// forgiveAll allows every task to retry immediately, but keeps the lengths of their backoffs.
 func (t *travel) forgiveAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -172,25 +164,25 @@ func (t *travel) forgiveAll() {
 	}
 }
 
-// How long what failed waits before it is tried again. Each try to send, to destroy or to seal is in the audit trail,
-// which a token that always refuses must not fill; a try to fetch a file is not.
+// Bounds of the backoff. Each attempt to send, destroy or seal is audited, and a token that always refuses must not fill the log.
+// Attempts to fetch a file are not audited.
 const (
 	travelPause = time.Second
 	fetchMost   = time.Minute
 	sendMost    = 30 * time.Minute
 )
 
-// Travel watches the state and begins what there is to do.
+// Travel runs the engine until ctx is done: it watches the state and starts the work that is due.
 func (y *engine) Travel(ctx context.Context) {
 	wasFull := false
-	var rested time.Time // when the pauses for all looks so far are over
+	var rested time.Time // when the pauses for all checks so far end
 	for {
 		s, changed := y.h.Cluster.Watch()
 		began := time.Now()
 		next := began.Add(idleMost)
 		if isFull := y.around.Full(); isFull {
 			wasFull, next = true, began.Add(fullPause)
-		} else if wasFull { // what failed for want of room need not wait any longer
+		} else if wasFull { // retry what failed for lack of space
 			wasFull = false
 			y.travel.forgiveAll()
 		}
@@ -218,7 +210,7 @@ func (y *engine) Travel(ctx context.Context) {
 	}
 }
 
-// sleep pauses, and tells whether ctx goes on.
+// sleep waits for d, and reports false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -228,7 +220,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// sendDue begins a round in each slot in which it is this node's turn, and returns when to look again.
+// sendDue starts a round in each slot in which it is this node's turn, and returns when to check again.
 func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time) {
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
 	maps.DeleteFunc(y.travel.census, func(label string, _ *coverage.Census) bool {
@@ -237,7 +229,7 @@ func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time
 	})
 	for label, slot := range s.Slots {
 		if !y.around.Slots.IsOpen(label) {
-			y.travel.forgive("send/"+label, "destroy/"+label, "seal/"+label, "follow/"+label) // once it is open again, what failed may do
+			y.travel.forgive("send/"+label, "destroy/"+label, "seal/"+label, "follow/"+label) // retry as soon as it reopens
 			continue
 		}
 		if !slot.Sync.ByItself() {
@@ -253,15 +245,14 @@ func (y *engine) sendDue(ctx context.Context, s *cluster.State) (again time.Time
 	return again
 }
 
-// A parcel is what a node lacks of a key: all of it, or certificates that came to it later.
+// A parcel is a key to send, or only its later certificates.
 type parcel struct {
 	key   string // fingerprint
 	certs bool
 }
 
-// addressable takes the nodes out to which no package can be addressed now, so that they do not keep keys from others. So
-// are those that would refuse each, since one of the two clocks is wrong; every console tells of that. They are looked at
-// again with each change, and each minute.
+// addressable removes from due the nodes that cannot receive a package now, so that they do not block others. That includes nodes
+// that would refuse it for clock skew, which every console reports. They are checked again on each change, and each minute.
 func (y *engine) addressable(s *cluster.State, label string, due map[parcel][]string) {
 	problems := map[parcel]string{} // by node
 	for what, nodes := range due {
@@ -282,7 +273,7 @@ func (y *engine) addressable(s *cluster.State, label string, due map[parcel][]st
 	}
 }
 
-// turns are the keys of a slot that this node is to send now, and to whom; and when the next of them will be.
+// turns returns the keys of a slot that this node must send now, with their receivers, and when the next key is due.
 func (y *engine) turns(s *cluster.State, label string) (due map[parcel][]string, again time.Time) {
 	me, now := y.h.Name(), y.h.Now()
 	was, seen := y.travel.noticed[label], map[cluster.Pair]time.Time{}
@@ -305,7 +296,7 @@ func (y *engine) turns(s *cluster.State, label string) (due map[parcel][]string,
 		}
 		seen[pair] = first
 		at := w.Next
-		if at.After(first) { // after a package that did not arrive the others wait for their turn again
+		if at.After(first) { // after a failed package, the other senders wait for their turn again
 			first = at
 		}
 		for _, before := range w.Senders[:rank] {
@@ -327,8 +318,7 @@ func (y *engine) turns(s *cluster.State, label string) (due map[parcel][]string,
 	return due, again
 }
 
-// sendRound makes packages with what is due: one for all receivers that lack the same keys, and one for all that lack
-// certificates of the same keys.
+// sendRound creates the packages that are due: one for each group of receivers that lack the same keys or certificates.
 func (y *engine) sendRound(ctx context.Context, label string, due map[parcel][]string) error {
 	type group struct {
 		to    string
@@ -357,7 +347,7 @@ func (y *engine) sendRound(ctx context.Context, label string, due map[parcel][]s
 	return errors.Join(errs...)
 }
 
-// send makes one package, in a job of the node's own.
+// send creates one package, in a job that the node owns.
 func (y *engine) send(ctx context.Context, to []string, o order) error {
 	s := y.h.State()
 	for _, name := range to {
@@ -372,7 +362,8 @@ func (y *engine) send(ctx context.Context, to []string, o order) error {
 		what = "certificates of " + what
 	}
 	job := y.h.Jobs.Start("build", "slot/"+o.slot, y.h.Self(), func(ctx context.Context, pr *acts.Progress) error {
-		build := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot, Detail: what + " for " + names(o.receivers) + ", by the policy of the slot"}
+		build := acts.Act{Actor: y.h.Self(), Permission: cluster.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
+			Detail: what + " for " + names(o.receivers) + ", by the policy of the slot"}
 		return y.h.Acts.Do(ctx, build, func() error {
 			err := y.porter.build(ctx, y.h.Self(), o, pr)
 			if errors.Is(err, cluster.Conflict) {

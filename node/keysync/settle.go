@@ -11,12 +11,11 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// settleTime is how long a package waits for HSMs that are being tested. A self-test takes seconds, and somebody who has just
-// created a slot should not have to ask again.
+// settleTime bounds the wait for self-tests of HSMs. They take seconds, and a user who just created a slot should not have to retry.
 const settleTime = 20 * time.Second
 
-// settle waits until it is known how keys get to the named nodes, or to all that answer. What is still unknown after settleTime
-// is for the plan to refuse.
+// settle waits until the wrapping scheme is known for the named nodes, or for all reachable ones. The plan refuses nodes whose
+// scheme is still unknown after settleTime.
 func (y *Builder) settle(ctx context.Context, slot string, to []string) {
 	acts.AwaitState(ctx, y.h.Cluster, settleTime, func(s *cluster.State) bool {
 		names := to

@@ -14,8 +14,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// How the keys of a slot travel: what holds, what a change of it would do, and the modes of new slots.
-
 // SlotSync is the synchronization policy of a slot, with the number of keys that nodes still lack.
 type SlotSync struct {
 	Slot string `json:"slot"`
@@ -30,14 +28,16 @@ type SlotSync struct {
 	AwaitBackup int `json:"awaiting_backup,omitempty"` // keys that are sealed once they are backed up
 }
 
-// Policy is how the keys of a slot travel.
+// Policy returns the synchronization policy of a slot.
 func (y *Decisions) Policy(label string) (SlotSync, error) {
 	s := y.h.State()
 	slot, ok := s.Slots[label]
 	if !ok {
 		return SlotSync{}, noSlot(label)
 	}
-	v := SlotSync{Slot: label, SyncPolicy: slot.Sync, Takes: coverage.TakesPart(slot), Ways: countWays(coverage.Ways(s, label, slot.Sync, y.h.Now())), Objects: dataObjects(s, slot), Replicated: coverage.SeemReplicated(s, slot)}
+	v := SlotSync{Slot: label, SyncPolicy: slot.Sync, Takes: coverage.TakesPart(slot),
+		Ways:    countWays(coverage.Ways(s, label, slot.Sync, y.h.Now())),
+		Objects: dataObjects(s, slot), Replicated: coverage.SeemReplicated(s, slot)}
 	v.Mode = cmp.Or(v.Mode, cluster.ByHand)
 	if v.BackupFirst {
 		_, v.AwaitBackup, _ = countSealing(s, label, slot.Sync)
@@ -57,8 +57,7 @@ func countWays(list []coverage.Way) map[coverage.WayState]int {
 	return n
 }
 
-// SetPolicy changes how the keys of a slot travel. replaces is the version that the actor saw; nil where they did
-// not look.
+// SetPolicy changes the synchronization policy of a slot. replaces is the version that the actor saw, or nil for any.
 func (y *Decisions) SetPolicy(ctx context.Context, actor cluster.Actor, label string, p cluster.SyncPolicy, replaces *uint64) error {
 	p, err := y.settable(label, p)
 	if err != nil {
@@ -68,19 +67,21 @@ func (y *Decisions) SetPolicy(ctx context.Context, actor cluster.Actor, label st
 	return err
 }
 
-// settable is a policy in its one form, if it can be set. Whether it still can is decided again where it is applied.
+// settable normalizes and validates a policy. The cluster validates it again when it applies the command.
 func (y *Decisions) settable(label string, p cluster.SyncPolicy) (cluster.SyncPolicy, error) {
 	s := y.h.State()
 	slot, ok := s.Slots[label]
 	if !ok {
 		return p, noSlot(label)
 	}
-	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal, BackupFirst: p.BackupFirst, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
+	p = cluster.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal,
+		BackupFirst: p.BackupFirst, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
 	if err := cluster.CheckSync(p); err != nil {
 		return p, acts.Refuse("%w", err)
 	}
 	if p.Seal && !slot.Sync.Seal && y.around.Slots.FixedKeys(label) {
-		return p, acts.Refuse("keys of slot %q cannot be sealed: the HSM of node %s does not let keys be changed (its module has no C_SetAttributeValue)", label, y.h.Name())
+		return p, acts.Refuse("keys of slot %q cannot be sealed: the HSM of node %s does not let keys be changed (its module has no C_SetAttributeValue)",
+			label, y.h.Name())
 	}
 	for _, name := range p.Nodes {
 		if _, member := s.Nodes[name]; !member {
@@ -91,7 +92,8 @@ func (y *Decisions) settable(label string, p cluster.SyncPolicy) (cluster.SyncPo
 		return p, acts.Refuse("a key could never be ready: it must be on %s, but only %d participate", acts.Plural(p.Ready, "node"), n)
 	}
 	if n := len(slot.Seats); len(p.Nodes) == 0 && p.Ready > n {
-		return p, acts.Refuse("a key could never be ready: it must be on %s, but only %s a token in slot %q: create the slot on more nodes first", acts.Plural(p.Ready, "node"), haveWord(n), label)
+		return p, acts.Refuse("a key could never be ready: it must be on %s, but only %s a token in slot %q: create the slot on more nodes first",
+			acts.Plural(p.Ready, "node"), haveWord(n), label)
 	}
 	return p, nil
 }
@@ -103,7 +105,7 @@ func haveWord(nodes int) string {
 	return fmt.Sprintf("%d nodes have", nodes)
 }
 
-// distinct is a list without what is there twice, so that two policies that say the same are the same.
+// distinct sorts a list and removes duplicates, so that equivalent policies are equal.
 func distinct(list []string) []string {
 	if len(list) == 0 {
 		return nil
@@ -111,7 +113,7 @@ func distinct(list []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// A Foresight is what would become of the keys of a slot under another policy. Nothing has been done.
+// A Foresight previews the effect of another policy on the keys of a slot. Nothing has been changed.
 type Foresight struct {
 	Slot    string                    `json:"slot"`
 	Policy  cluster.SyncPolicy        `json:"policy"`
@@ -126,7 +128,7 @@ type Foresight struct {
 	AwaitBackup   int `json:"awaiting_backup,omitempty"`       // keys that would be sealed once they are backed up
 }
 
-// ForeseenWay is a key that a node lacks, and what would become of that.
+// ForeseenWay is a key that a node lacks, with its state under the current and the new policy.
 type ForeseenWay struct {
 	Key    coverage.KeyName  `json:"key"`
 	Node   string            `json:"node"`
@@ -134,16 +136,16 @@ type ForeseenWay struct {
 	Then   coverage.WayState `json:"then"`
 	From   string            `json:"from,omitempty"`   // the node that would send it
 	Certs  bool              `json:"certs,omitempty"`  // only certificates, for a key that is there
-	Reason string            `json:"reason,omitempty"` // why it does not go then, and what to do
+	Reason string            `json:"reason,omitempty"` // why it would not be copied, and what to do
 }
 
-// WayOutside is the way of a key to a node, or from nodes, that do not take part.
+// WayOutside is the state of a missing key whose receiver or holders do not participate.
 const WayOutside coverage.WayState = "does not take part"
 
-// maxForeseen bounds the lines of a Foresight: more than that nobody reads before a decision.
+// maxForeseen bounds the rows of a Foresight to a number that users can review.
 const maxForeseen = 200
 
-// Foresee tells what would become of the keys of a slot under a policy.
+// Foresee previews the effect of a policy on the keys of a slot.
 func (y *Decisions) Foresee(label string, p cluster.SyncPolicy) (Foresight, error) {
 	p, err := y.settable(label, p)
 	if err != nil {
@@ -172,7 +174,8 @@ func foresee(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time
 		f.Ways = append(f.Ways, line)
 	}
 	slices.SortFunc(f.Ways, func(a, b ForeseenWay) int {
-		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Key.Label, b.Key.Label), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint), cmp.Compare(a.Node, b.Node))
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Key.Label, b.Key.Label),
+			cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint), cmp.Compare(a.Node, b.Node))
 	})
 	if n := len(f.Ways); n > maxForeseen {
 		f.Ways, f.More = f.Ways[:maxForeseen:maxForeseen], n-maxForeseen
@@ -180,7 +183,7 @@ func foresee(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time
 	return f
 }
 
-// rank puts first what changes, and of that what goes at once.
+// rank sorts changes first, starting with the keys that would be copied immediately.
 func (w ForeseenWay) rank() int {
 	switch {
 	case w.Now == w.Then:
@@ -193,7 +196,7 @@ func (w ForeseenWay) rank() int {
 	return 2
 }
 
-// allWays are ways with those that a policy leaves out: to nodes that do not take part.
+// allWays is coverage.Ways plus the keys that nodes outside the policy lack.
 func allWays(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time) []coverage.Way {
 	list := coverage.Ways(s, label, p, now)
 	if len(p.Nodes) == 0 {
@@ -203,7 +206,8 @@ func allWays(s *cluster.State, label string, p cluster.SyncPolicy, now time.Time
 	everywhere.Nodes = nil
 	for _, w := range coverage.Ways(s, label, everywhere, now) {
 		if !p.Takes(w.Node) {
-			list = append(list, coverage.Way{Key: w.Key, Node: w.Node, State: WayOutside, Certs: w.Certs, Reason: fmt.Sprintf("%s does not take part by the policy of the slot", w.Node)})
+			list = append(list, coverage.Way{Key: w.Key, Node: w.Node, State: WayOutside, Certs: w.Certs,
+				Reason: fmt.Sprintf("%s does not take part by the policy of the slot", w.Node)})
 		}
 	}
 	return list

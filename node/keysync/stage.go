@@ -29,30 +29,29 @@ type Files struct {
 	h        *acts.Host
 	around   Around
 	trust    *trustees
-	staging  chan struct{} // people who bring a package
+	staging  chan struct{} // limits concurrent uploads
 	refusals refusals
 }
 
-// maxPackageFile bounds a package file as it comes in.
 const maxPackageFile = syncpkg.MaxHead + syncpkg.MaxBody
 
-// How many package files are kept; the oldest go first. People's files are counted apart, so that what travels by
-// itself does not push them out. Of the latter those stay that a receiver has not answered.
+// Limits on stored package files; the oldest are removed first. Users' files are counted separately, so that automatic packages do
+// not evict them. So are automatic packages that a receiver has not answered.
 const (
 	mostStaged    = 100
 	mostTravelled = 20
 	mostWaiting   = 1000
 )
 
-// packageSuffix ends the names of whole files.
+// packageSuffix marks complete files.
 const packageSuffix = ".keyferry"
 
 func (y *Files) path(digest string) string {
 	return filepath.Join(y.around.Dir, "packages", digest+packageSuffix)
 }
 
-// Stage takes in a package file: it reads it once, to disk, and checks form, source, signature, time and
-// digest on the way. What fails a check is not kept, and the audit trail tells who brought it.
+// Stage stores an uploaded package. While writing it to disk, it checks format, source, signature, time and digest. A file that
+// fails is discarded, and the audit log records who uploaded it.
 func (y *Files) Stage(ctx context.Context, actor cluster.Actor, r io.Reader) (coverage.Staged, error) {
 	wait := time.NewTimer(stagingWait)
 	defer wait.Stop()
@@ -70,20 +69,20 @@ func (y *Files) Stage(ctx context.Context, actor cluster.Actor, r io.Reader) (co
 	return y.stage(ctx, actor, r, "")
 }
 
-// CheckRoom refuses a file where less than reserve is free on the disk of a directory.
+// CheckRoom returns an error if the disk of dir has fewer than reserve bytes free.
 func CheckRoom(dir string, reserve uint64) error {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(dir, &fs); err != nil {
 		return fmt.Errorf("reading the free disk space: %w", err)
 	}
 	if free := fs.Bavail * uint64(fs.Bsize); free < reserve {
-		return acts.Refuse("the disk of this node is nearly full: %d MiB are free, and %d MiB are reserved for the data of the cluster. Free space on the disk of %s, and upload the package again",
-			free>>20, reserve>>20, dir)
+		return acts.Refuse("the disk of this node is nearly full: %d MiB are free, and %d MiB are reserved for the data of the cluster. "+
+			"Free space on the disk of %s, and upload the package again", free>>20, reserve>>20, dir)
 	}
 	return nil
 }
 
-// stage is Stage; of a file that is known by its digest, it takes no other.
+// stage implements Stage. If want is set, the file must have that digest.
 func (y *Files) stage(ctx context.Context, actor cluster.Actor, r io.Reader, want string) (coverage.Staged, error) {
 	tmp, err := os.CreateTemp(filepath.Join(y.around.Dir, "packages"), ".upload-*")
 	if err != nil {
@@ -110,7 +109,8 @@ func (y *Files) stage(ctx context.Context, actor cluster.Actor, r io.Reader, wan
 	}
 	digest := hex.EncodeToString(sum.Sum(nil))
 	if want != "" && digest != want {
-		return coverage.Staged{}, packageError(&syncpkg.Error{Kind: syncpkg.ErrDigest, Err: fmt.Errorf("the file of package %s is not the one that node %s has recorded", head.Header.ID, head.Header.Source)})
+		err := fmt.Errorf("the file of package %s is not the one that node %s has recorded", head.Header.ID, head.Header.Source)
+		return coverage.Staged{}, packageError(&syncpkg.Error{Kind: syncpkg.ErrDigest, Err: err})
 	}
 	if err := y.trust.recorded(head, digest); err != nil {
 		return coverage.Staged{}, err
@@ -125,7 +125,7 @@ func (y *Files) stage(ctx context.Context, actor cluster.Actor, r io.Reader, wan
 	return y.keep(tmp.Name(), coverage.Staged{SHA256: digest, Size: info.Size(), Head: head.Digest(), Header: head.Header, KeyID: head.KeyID, Auto: want != ""})
 }
 
-// packageError says of a package that was refused what that means.
+// packageError turns a verification error into a refusal.
 func packageError(err error) error {
 	if _, ok := errors.AsType[syncpkg.Kind](err); ok && !acts.IsRefusal(err) {
 		return acts.Refusing(fmt.Errorf("the package is refused: %w", err))
@@ -133,21 +133,22 @@ func packageError(err error) error {
 	return err
 }
 
-// KeepFile keeps a package that was made here.
+// KeepFile stores a package that this node created.
 func (y *Files) KeepFile(file []byte, auto bool) (coverage.Staged, error) {
 	head, err := syncpkg.ReadHead(bufio.NewReader(strings.NewReader(string(file[:min(len(file), syncpkg.MaxHead)]))))
 	if err != nil {
 		return coverage.Staged{}, err
 	}
 	tmp := filepath.Join(y.around.Dir, "packages", ".made-"+head.Header.ID)
-	defer os.Remove(tmp) // gone already when all went well
+	defer os.Remove(tmp) // already renamed on success
 	if err := y.h.Write("package made", func() error { return store.WriteFile(tmp, file) }); err != nil {
 		return coverage.Staged{}, fmt.Errorf("the package cannot be stored: %w", err)
 	}
-	return y.keep(tmp, coverage.Staged{SHA256: acts.DigestHex(file), Size: int64(len(file)), Head: head.Digest(), Header: head.Header, KeyID: head.KeyID, Mine: true, Auto: auto})
+	return y.keep(tmp, coverage.Staged{SHA256: acts.DigestHex(file), Size: int64(len(file)), Head: head.Digest(), Header: head.Header,
+		KeyID: head.KeyID, Mine: true, Auto: auto})
 }
 
-// keep moves a checked file to its place, by its digest, and remembers it.
+// keep renames a verified file to its digest and records it in the store.
 func (y *Files) keep(tmp string, s coverage.Staged) (coverage.Staged, error) {
 	if old, err := store.Get[coverage.Staged](y.h.Store, store.Staged, s.SHA256); err == nil {
 		s.Mine, s.Auto = s.Mine || old.Mine, s.Auto && old.Auto
@@ -168,10 +169,10 @@ func (y *Files) keep(tmp string, s coverage.Staged) (coverage.Staged, error) {
 	return s, y.forgetOld()
 }
 
-// ForgetHalves drops files that a node was about to take in, or to drop, when it stopped. What has come of one that it fetched
-// stays for a day, to go on behind it, unless the whole file is there.
+// ForgetHalves removes files that the node was adding or removing when it stopped. A partial download stays for a day so that it can
+// resume, unless the complete file exists.
 func ForgetHalves(dir string, s *store.Store) {
-	stray := func(digest string) bool { // no whole file is remembered
+	stray := func(digest string) bool { // the store has no complete file
 		_, err := store.Get[coverage.Staged](s, store.Staged, digest)
 		return errors.Is(err, store.ErrAbsent)
 	}
@@ -191,7 +192,7 @@ func ForgetHalves(dir string, s *store.Store) {
 	}
 }
 
-// Discard drops a file that is of no use any more.
+// Discard removes a stored package.
 func (y *Files) Discard(s coverage.Staged) error {
 	if err := y.h.Store.Drop(store.Staged, s.SHA256); err != nil {
 		return err
@@ -199,7 +200,7 @@ func (y *Files) Discard(s coverage.Staged) error {
 	return os.Remove(y.path(s.SHA256))
 }
 
-// forgetOld drops the oldest files when there are too many, but none that an import is at.
+// forgetOld removes the oldest files beyond the limits, except those with an open import.
 func (y *Files) forgetOld() error {
 	list, err := y.List()
 	if err != nil {
@@ -224,7 +225,7 @@ func (y *Files) forgetOld() error {
 	return nil
 }
 
-// awaited tells whether a receiver has not answered a package yet.
+// awaited reports whether a receiver has yet to answer a package.
 func (y *Files) awaited(id string) bool {
 	p, ok := y.h.State().Packages[id]
 	return ok && y.h.Now().Before(p.Expires) && slices.ContainsFunc(p.Receivers, func(node string) bool {
@@ -254,7 +255,8 @@ func (y *Files) Get(digest string) (coverage.Staged, error) {
 				return s, nil
 			}
 		}
-		return coverage.Staged{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("node %s does not have this package; it keeps only the newest", y.h.Name())})
+		message := fmt.Sprintf("node %s does not have this package; it keeps only the newest", y.h.Name())
+		return coverage.Staged{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
 	}
 	return s, err
 }
@@ -274,8 +276,7 @@ type Inspection struct {
 	Signature string         `json:"signed_by,omitempty"`
 }
 
-// Inspect reads a package file and says what it is, whether or not it can be believed. Only a file that
-// is no package at all is an error.
+// Inspect describes a package file, whether or not it verifies. It returns an error only if the file is not a package.
 func (y *Files) Inspect(r io.ReadSeeker) (Inspection, error) {
 	in := bufio.NewReader(r)
 	first, _ := in.Peek(mostMistaken)
@@ -312,14 +313,12 @@ func (y *Files) Packages(f coverage.PackageFilter) ([]coverage.PackageView, erro
 	return coverage.Packages(y.h.State(), kept, y.h.Name(), y.h.Now(), f), err
 }
 
-// What people can make a node spend at once.
 const (
-	// maxStaging bounds the package files that people bring at a time, each of them for as long as its line takes. One more
-	// waits for stagingWait.
+	// maxStaging bounds concurrent uploads, however slow they are. Another upload waits for up to stagingWait.
 	maxStaging  = 50
 	stagingWait = time.Minute
 
-	// DiskReserve is what has to be free on the disk for a package to be taken in, besides room for all that are on their
-	// way. The log of the cluster is on the same disk, and a node that cannot write it is out.
+	// DiskReserve is the free space that an upload requires, in addition to room for all running uploads. The Raft log is on the same
+	// disk, and a node that cannot write it drops out of the cluster.
 	DiskReserve = 1 << 30
 )

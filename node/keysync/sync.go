@@ -1,4 +1,4 @@
-// Package keysync exchanges keys with other nodes: it makes packages, takes them in, puts their keys on tokens, and signs what arrived.
+// Package keysync exchanges keys with other nodes: it creates, verifies and imports packages, and signs receipts.
 package keysync
 
 import (
@@ -21,16 +21,16 @@ import (
 // Sync exchanges keys with other nodes. Each of its parts does one job.
 type Sync struct {
 	*Files     // package files that this node keeps
-	*Builder   // makes packages
+	*Builder   // creates packages
 	*Importer  // puts the keys of packages on tokens
-	*Receipts  // what arrived
-	*Decisions // of people, about keys that are copied automatically
-	*engine    // sends and takes without people
+	*Receipts  // signs and fetches receipts
+	*Decisions // applies users' decisions about automatic copying
+	*engine    // copies keys automatically
 }
 
-// Around is what the exchange of keys needs of the rest of the node.
+// Around holds the dependencies of Sync on the rest of the node.
 type Around struct {
-	Dir      string      // of the node's data
+	Dir      string      // the data directory
 	Full     func() bool // whether the disk has no room for packages
 	Slots    Slots
 	Keys     *inventory.Keys
@@ -39,9 +39,9 @@ type Around struct {
 	Settings Settings
 	Apps     Apps
 
-	// MemberKeys believes what a member has signed, as long as it is a member.
+	// MemberKeys returns a Trust that accepts the signatures of current members.
 	MemberKeys func(now time.Time) syncpkg.Trust
-	// KeyNamed is the identity key of a member by its thumbprint, and whether it was replaced since.
+	// KeyNamed returns a member's identity key by its thumbprint, and whether it has since been replaced.
 	KeyNamed func(n cluster.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error)
 }
 
@@ -59,20 +59,20 @@ type Peers interface {
 	Client() *http.Client
 }
 
-// Identity is what this node signs with, and what packages for it are sealed to.
+// Identity provides the node's signing key, its sealing key and the owner certificates.
 type Identity interface {
 	Signer() (crypto.Signer, error)
 	Sealing() (hpke.PrivateKey, error)
 	Owners() []*x509.Certificate
 }
 
-// Settings are those of the cluster.
+// Settings provides the cluster's settings.
 type Settings interface {
 	PackageLife() time.Duration
 	ClockLimit() time.Duration
 }
 
-// Apps are the applications that have to be restarted when keys have come.
+// Apps restarts the applications that use a slot after keys arrive.
 type Apps interface {
 	Using(slot string) []string
 	RestartUsers(ctx context.Context, slot string, pr *acts.Progress) []acts.RestartResult
@@ -85,7 +85,8 @@ func New(h *acts.Host, around Around) *Sync {
 		refusals: refusals{told: map[refused]time.Time{}, spans: map[cluster.Actor]refusedIn{}}}
 	builder := &Builder{h: h, around: around, trust: trust, files: files}
 	receipts := &Receipts{h: h, around: around, trust: trust}
-	imports := &Importer{h: h, around: around, trust: trust, files: files, receipts: receipts, importing: importing{busy: map[string]bool{}, retry: map[string]pause{}}}
+	imports := &Importer{h: h, around: around, trust: trust, files: files, receipts: receipts,
+		importing: importing{busy: map[string]bool{}, retry: map[string]pause{}}}
 	e := &engine{h: h, around: around, trust: trust, files: files, builder: builder, receipts: receipts, imports: imports, travel: newTravel()}
 	e.porter = e
 	return &Sync{files, builder, imports, receipts, &Decisions{h: h, around: around}, e}

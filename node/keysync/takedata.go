@@ -20,16 +20,16 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// Data objects go from node to node over the link, without a package: who lacks one asks a node that has it. What they say is
-// public, so nothing has to be sealed to an HSM, and the replicated state says which value each node holds.
+// A node that lacks a data object fetches it from a peer, without a package. The content is public, so nothing is wrapped for an
+// HSM, and the replicated state says which value each node holds.
 
 const DataPath = "/node/v1/data/"
 
-// An objectKind is what differs between data objects and certificates without a key. Both cross the link as hsm.Data.
+// An objectKind holds the differences between data objects and certificates without a key. Both are sent as hsm.Data.
 type objectKind struct {
 	certificates bool
 	noun, path   string
-	act          acts.Act // that takes some
+	act          acts.Act // audits the copying
 	largest      int      // bytes of a value
 	atOnce       int      // objects in one act
 
@@ -52,12 +52,12 @@ var dataKind = objectKind{
 	store:  (*hsm.Token).StoreData,
 }
 
-// longestAnswer is more than the longest answer: each object has names of 255 bytes and a value, in base64.
+// longestAnswer bounds the size of a response: each object has names of 255 bytes and a value, in base64.
 func (k objectKind) longestAnswer() int64 {
 	return int64(cluster.MaxData * 2 * (k.largest + 3*hsm.MaxLabel))
 }
 
-// dataDue begins to take the data objects and certificates that this node lacks, and returns when to look again.
+// dataDue starts to copy the data objects and certificates that this node lacks, and returns when to check again.
 func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time) {
 	for label := range s.Slots {
 		for _, kind := range []objectKind{dataKind, keylessKind} {
@@ -66,7 +66,8 @@ func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time
 				y.travel.forgive(what)
 				continue
 			}
-			if sources := slices.Sorted(maps.Keys(y.wantedData(s, label, kind))); len(sources) > 0 && y.travel.running("data/") < takesAtOnce { // the end of one has the others looked at again
+			sources := slices.Sorted(maps.Keys(y.wantedData(s, label, kind)))
+			if len(sources) > 0 && y.travel.running("data/") < takesAtOnce { // the engine wakes up when one ends
 				again = retry.Soonest(again, y.travel.begin(y.h.Go, what, func() error {
 					var errs []error
 					for _, source := range sources {
@@ -80,8 +81,7 @@ func (y *engine) dataDue(ctx context.Context, s *cluster.State) (again time.Time
 	return again
 }
 
-// wantedData are the data objects that this node lacks and can get now: by the node that is asked for them, the digests by
-// name.
+// wantedData returns the digests of the objects that this node lacks and can fetch now, by source node and object name.
 func (y *engine) wantedData(s *cluster.State, label string, kind objectKind) map[string]map[string]string {
 	slot, me := s.Slots[label], y.h.Name()
 	if !kind.copied(slot.Sync) || !slot.Takes(me) || s.Keys[label][me].Reported.IsZero() {
@@ -91,7 +91,7 @@ func (y *engine) wantedData(s *cluster.State, label string, kind objectKind) map
 	for _, o := range slotData(s, slot, kind, me) {
 		place := o.on(s, slot, me)
 		i := slices.IndexFunc(place.from, func(node string) bool { return y.around.Peers.Seen(node).Answers })
-		if i < 0 || slices.ContainsFunc(o.same[me], func(other string) bool { // one node puts it on a token
+		if i < 0 || slices.ContainsFunc(o.same[me], func(other string) bool { // only one node writes to a shared token
 			return other < me && slot.Takes(other) && y.around.Peers.Seen(other).Answers && len(o.on(s, slot, other).from) > 0
 		}) {
 			continue
@@ -116,7 +116,7 @@ func (y *engine) takeData(ctx context.Context, label, source string, kind object
 		return err
 	}
 	s := y.h.State()
-	wanted := y.wantedData(s, label, kind)[source] // by what holds now: people may have changed their mind
+	wanted := y.wantedData(s, label, kind)[source] // the policy may have changed during the fetch
 	room := cluster.MaxData - len(s.Keys[label][y.h.Name()].Objects(kind.certificates).Held)
 	if len(wanted) == 0 {
 		return nil
@@ -129,7 +129,8 @@ func (y *engine) takeData(ctx context.Context, label, source string, kind object
 	first := kind.name(taken[0])
 	for len(taken) > 0 {
 		n, take := min(len(taken), kind.atOnce), kind.act
-		take.Actor, take.Object, take.Detail = y.h.Self(), "slot/"+label, fmt.Sprintf("%s from %s: %s", acts.Plural(n, kind.noun), source, strings.Join(list[:n], ", "))
+		take.Actor, take.Object = y.h.Self(), "slot/"+label
+		take.Detail = fmt.Sprintf("%s from %s: %s", acts.Plural(n, kind.noun), source, strings.Join(list[:n], ", "))
 		if err := y.h.Acts.Do(ctx, take, func() error { return kind.store(token, ctx, taken[:n]) }); err != nil {
 			return err
 		}
@@ -144,8 +145,7 @@ func (y *engine) takeData(ctx context.Context, label, source string, kind object
 	return nil
 }
 
-// fitting are those of the data objects that came which are wanted and have the value that they are said to have, and
-// what they are called.
+// fitting returns the received objects that are wanted and have the expected digest, with their display names.
 func (k objectKind) fitting(sent []hsm.Data, wanted map[string]string, room int) (taken []hsm.Data, list []string) {
 	seen := map[string]bool{}
 	for _, d := range sent {
@@ -155,7 +155,8 @@ func (k objectKind) fitting(sent []hsm.Data, wanted map[string]string, room int)
 			continue
 		}
 		seen[name] = true
-		taken, list = append(taken, d), append(list, called(keyforms.Shown(string(d.Application)), keyforms.Shown(string(d.Label)), keyforms.Shown(fmt.Sprintf("%x", d.ObjectID))))
+		shown := called(keyforms.Shown(string(d.Application)), keyforms.Shown(string(d.Label)), keyforms.Shown(fmt.Sprintf("%x", d.ObjectID)))
+		taken, list = append(taken, d), append(list, shown)
 		if k.certificates { // the audit trail must show which trust anchor came
 			list[len(list)-1] += " (SHA-256 " + name + ")"
 		}
@@ -183,7 +184,7 @@ func (y *engine) askForData(ctx context.Context, label, source string, kind obje
 	return sent, err
 }
 
-// ServeData gives another node the public data objects of a slot, where the policy of the slot has them travel to it.
+// ServeData serves the public data objects of a slot to another node, if the policy of the slot copies them to it.
 func (y *engine) ServeData(w http.ResponseWriter, r *http.Request) { y.serve(w, r, dataKind) }
 
 // ServeCertificates is ServeData for certificates without a key.

@@ -15,20 +15,20 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A FileVerdict is what can be told of a package or a receipt without a daemon, by two certificates.
+// A FileVerdict is the result of verifying a package or a receipt offline, against two certificates.
 type FileVerdict struct {
 	Kind     string           `json:"kind"` // "package" or "receipt"
 	Header   *syncpkg.Header  `json:"header,omitempty"`
 	Receipt  *syncpkg.Receipt `json:"receipt,omitempty"`
-	Node     string           `json:"node"`                 // in whose name it is signed
+	Node     string           `json:"node"`                 // the signer
 	KeyID    string           `json:"key_id"`               // thumbprint of the key in the certificate
 	Owner    string           `json:"owner"`                // SHA-256 of the certificate
 	Identity string           `json:"identity"`             // SHA-256 of the certificate
 	Findings []string         `json:"findings"`             // what is wrong
-	Unjudged []string         `json:"not_judged,omitempty"` // what only a node of the cluster can tell
+	Unjudged []string         `json:"not_judged,omitempty"` // what only a node of the cluster can check
 }
 
-// Good tells whether nothing was found wrong.
+// Good reports whether there are no findings.
 func (v *FileVerdict) Good() bool { return len(v.Findings) == 0 }
 
 func (v *FileVerdict) find(err error) {
@@ -37,9 +37,8 @@ func (v *FileVerdict) find(err error) {
 	}
 }
 
-// VerifyFile judges a package or a receipt by the certificate of the cluster's owner and that of the identity of the
-// node that made it. It needs no daemon, and trusts nothing that is in the file. What it cannot judge, it says. An error
-// is one of reading, or means that the file is neither.
+// VerifyFile verifies a package or a receipt against the owner certificate and the signer's identity certificate. It needs no
+// daemon, trusts nothing in the file, and lists what it cannot check. An error means that the file is unreadable or is neither.
 func VerifyFile(r io.Reader, owner, pic *x509.Certificate, now time.Time) (*FileVerdict, error) {
 	v := &FileVerdict{Kind: "package", Owner: identity.Fingerprint(owner), Identity: identity.Fingerprint(pic), Findings: []string{}}
 	key, ok := pic.PublicKey.(*ecdsa.PublicKey)
@@ -61,7 +60,7 @@ func VerifyFile(r io.Reader, owner, pic *x509.Certificate, now time.Time) (*File
 		return nil, err
 	}
 	at := now
-	if v.Receipt != nil { // a record does not expire: the certificates had to be good then
+	if v.Receipt != nil { // a receipt does not expire: the certificates had to be valid when it was signed
 		at = v.Receipt.Time
 	}
 	v.find(identity.CheckOwner(owner, at))
@@ -70,7 +69,7 @@ func VerifyFile(r io.Reader, owner, pic *x509.Certificate, now time.Time) (*File
 	return v, nil
 }
 
-// signer tells whether the certificate is that of the node and the key which a signature names.
+// signer checks that the certificate matches the node and key that a signature names.
 func (v *FileVerdict) signer(pic *x509.Certificate, node, kid string) error {
 	v.Node = node
 	switch {
@@ -82,10 +81,10 @@ func (v *FileVerdict) signer(pic *x509.Certificate, node, kid string) error {
 	return nil
 }
 
-// receipt judges the text of a receipt.
 func (v *FileVerdict) receipt(r io.Reader, trust syncpkg.Trust) error {
 	v.Kind = "receipt"
-	v.Unjudged = []string{"whether the node is a member now", "whether the cluster knows the package, and this very file of it", "the proofs of the keys: those take their public keys"}
+	v.Unjudged = []string{"whether the node is a member now", "whether the cluster knows the package, and this very file of it",
+		"the proofs of the keys: those take their public keys"}
 	jws, err := readReceipt(r)
 	if err != nil {
 		return err
@@ -98,7 +97,7 @@ func (v *FileVerdict) receipt(r io.Reader, trust syncpkg.Trust) error {
 	return nil
 }
 
-// pack judges a package as it comes in, to its last byte.
+// pack verifies a package, reading it to the end.
 func (v *FileVerdict) pack(in *bufio.Reader, now time.Time, trust syncpkg.Trust) error {
 	v.Unjudged = []string{"whether the node is a member now, and which nodes trust it", "whether the receivers can open it, and what is in it"}
 	first, _ := in.Peek(mostMistaken)
@@ -124,7 +123,7 @@ func (v *FileVerdict) pack(in *bufio.Reader, now time.Time, trust syncpkg.Trust)
 	return nil
 }
 
-// readReceipt reads the text of a receipt, without the end of line that editors and shells add.
+// readReceipt reads a receipt and trims the line ending that editors and shells add.
 func readReceipt(r io.Reader) (string, error) {
 	b, err := io.ReadAll(io.LimitReader(r, syncpkg.MaxReceipt+3))
 	return strings.TrimRight(string(b), "\r\n"), err

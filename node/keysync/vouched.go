@@ -14,14 +14,14 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// vouched remembers which statements of receiver keys were verified. It takes four signatures by P-521 keys, and the
-// engine asks for a hundred nodes each time that the state changes.
+// vouched caches verified statements of receiver keys. Verifying one takes four P-521 signatures, and the engine checks a hundred
+// nodes on each change of state.
 type vouched struct {
 	mu   sync.Mutex
 	seen map[[3]string]voucher // by slot, node and scheme
 }
 
-// A voucher is good for as long as what it was made from is the same, and nothing of that has ended.
+// A voucher is a verified statement. It is valid while its inputs are unchanged and none of them has expired.
 type voucher struct {
 	statement   string
 	identity    []byte // certificate of the node that signed
@@ -32,7 +32,7 @@ type voucher struct {
 
 const voucherMost = time.Hour
 
-// ends finds the first end of all that a voucher relies on.
+// ends returns the earliest expiry among the inputs.
 func (v *voucher) ends() time.Time {
 	ends := []time.Time{v.from.Add(voucherMost), v.keys.NotAfter}
 	for _, c := range v.owners {
@@ -44,7 +44,7 @@ func (v *voucher) ends() time.Time {
 	return slices.MinFunc(ends, time.Time.Compare)
 }
 
-// receiverKeys verifies what a member says that it receives the keys of a slot with, by hsm.Scheme or hsm.SchemeRSA.
+// receiverKeys verifies and returns a member's receiver keys for a slot, for hsm.Scheme or hsm.SchemeRSA.
 func (y *trustees) receiverKeys(s *cluster.State, slot, name, scheme string) (syncpkg.ReceiverKeys, error) {
 	now, place, statement := y.h.Now(), [3]string{slot, name, scheme}, s.Slots[slot].Seats[name].Receiver
 	if scheme == hsm.SchemeRSA {
@@ -54,7 +54,8 @@ func (y *trustees) receiverKeys(s *cluster.State, slot, name, scheme string) (sy
 	y.vouched.mu.Lock()
 	old, known := y.vouched.seen[place]
 	y.vouched.mu.Unlock()
-	if known && !now.Before(old.from) && now.Before(old.until) && old.statement == v.statement && bytes.Equal(old.identity, v.identity) && slices.Equal(old.owners, v.owners) {
+	if known && !now.Before(old.from) && now.Before(old.until) &&
+		old.statement == v.statement && bytes.Equal(old.identity, v.identity) && slices.Equal(old.owners, v.owners) {
 		return old.keys, nil
 	}
 	var err error
@@ -68,7 +69,7 @@ func (y *trustees) receiverKeys(s *cluster.State, slot, name, scheme string) (sy
 	return v.keys, nil
 }
 
-// receiver finds out whether a node can receive packages for a slot, and with which keys. Certificates go to any HSM.
+// receiver returns a node's receiver keys for a slot, or why it cannot receive packages. Any HSM can receive certificates.
 func (y *trustees) receiver(s *cluster.State, slot, name string, certs bool) (syncpkg.ReceiverKeys, string) {
 	seat, ok := s.Slots[slot].Seats[name]
 	switch {
