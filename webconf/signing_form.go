@@ -119,8 +119,8 @@ func editClientPage(c *call) error {
 }
 
 // readClient reads the fields that a new and a changed client share. Without a purpose, a client gets those of its keys.
-func readClient(f *form, keys clientKeys) signing.NewClient {
-	n := signing.NewClient{Slot: f.text("slot"), Uses: f.Values["uses"]}
+func readClient(f *form) signing.NewClient {
+	n := signing.NewClient{Slot: f.text("slot"), Uses: f.Values["uses"], UsesOfKeys: true}
 	if n.Slot == "" {
 		f.fail("", "Select a slot.")
 	}
@@ -128,13 +128,6 @@ func readClient(f *form, keys clientKeys) signing.NewClient {
 	for line := range strings.Lines(f.Values.Get("keys")) {
 		if key := strings.TrimSpace(line); key != "" {
 			n.Keys = append(n.Keys, key)
-		}
-	}
-	if len(n.Uses) == 0 {
-		for _, k := range keys.Keys(n.Slot) {
-			if slices.ContainsFunc(n.Keys, k.HasName) && slices.Contains(cluster.KeyKinds(), k.Purpose) && !slices.Contains(n.Uses, k.Purpose) {
-				n.Uses = append(n.Uses, k.Purpose)
-			}
 		}
 	}
 	if len(n.Uses)+len(n.Keys) == 0 {
@@ -166,7 +159,7 @@ func positive(f *form, field string) int {
 
 func addSigningClient(c *call) error {
 	f := c.readForm("client")
-	n := readClient(f, c.m.Signing)
+	n := readClient(f)
 	if n.Name = f.text("name"); !n.PKCS11 {
 		n.Certificate = []byte(f.text("certificate"))
 	}
@@ -207,7 +200,7 @@ func changeSigningClient(c *call) error {
 		return err
 	}
 	show := func(c *call, f *form) error { return showClientForm(c, &client, f) }
-	n := readClient(f, c.m.Signing)
+	n := readClient(f)
 	if f.ok() && len(client.Keys) > 0 && len(n.Keys) == 0 && f.text("all_keys") == "" {
 		f.fail("all_keys", "Without a selected key, the client may use all keys of the slot with these purposes. Select keys, or confirm this. To end its access, revoke it.")
 	}
@@ -215,7 +208,8 @@ func changeSigningClient(c *call) error {
 		return show(c, f)
 	}
 	err = c.m.Signing.Change(c.Request().Context(), c.actor, client.Name,
-		signing.ClientChange{Slot: n.Slot, Keys: &n.Keys, Uses: n.Uses, Rights: n.Rights, Days: n.Days, PerMinute: n.PerMinute, Version: version})
+		signing.ClientChange{Slot: n.Slot, Keys: &n.Keys, Uses: n.Uses, UsesOfKeys: n.UsesOfKeys, Rights: n.Rights, Days: n.Days,
+			PerMinute: n.PerMinute, Version: version})
 	switch {
 	case f.outdated(err):
 		if client, err = c.m.Signing.Client(client.Name); err != nil {

@@ -118,6 +118,9 @@ and not stored.`,
 			if !c.Flags().Changed("per-minute") {
 				n.PerMinute = 0 // the default depends on the kind
 			}
+			if n.UsesOfKeys {
+				n.Uses = nil // instead of the default of --use
+			}
 			if file != "" {
 				var err error
 				if n.Certificate, err = readCertificate(file); err != nil {
@@ -139,7 +142,13 @@ and not stored.`,
 	f.StringSliceVar(&n.Rights, "rights", nil, rightsUsage+" (default: sign)")
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("pkcs11", "certificate")
+	usesOfKeysFlag(c, &n.UsesOfKeys)
 	return c
+}
+
+func usesOfKeysFlag(c *cobra.Command, value *bool) {
+	c.Flags().BoolVar(value, "uses-of-keys", false, "allow the purposes that the named keys have now")
+	c.MarkFlagsMutuallyExclusive("use", "uses-of-keys")
 }
 
 const rightsUsage = "its `rights`: sign, decrypt; for a PKCS#11 client also create, create-single, certificates, rename, delete"
@@ -222,7 +231,8 @@ you leave out. A change that allows more needs the same approvals as adding a cl
 	f.IntVar(&q.Days, "days", 0, "how many `days` it is valid from now")
 	f.IntVar(&q.PerMinute, "per-minute", 0, "`requests` per minute that each node accepts")
 	c.MarkFlagsMutuallyExclusive("key", "all-keys")
-	c.MarkFlagsOneRequired("slot", "key", "all-keys", "use", "rights", "days", "per-minute")
+	usesOfKeysFlag(c, &q.UsesOfKeys)
+	c.MarkFlagsOneRequired("slot", "key", "all-keys", "use", "uses-of-keys", "rights", "days", "per-minute")
 	return c
 }
 

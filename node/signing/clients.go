@@ -25,6 +25,8 @@ type NewClient struct {
 	PerMinute   int      `json:"per_minute"`            // requests per minute that each node accepts: up to 1000000, 600 by default, or 600000 with PKCS11
 	Certificate []byte   `json:"certificate,omitempty"` // a file with its TLS client certificate; without one it gets an access token
 
+	UsesOfKeys bool `json:"uses_of_keys,omitempty"` // without uses, allow the purposes that the named keys have now
+
 	PKCS11 bool     `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and gets an enrollment code instead of a token
 	Rights []string `json:"rights,omitempty"` // "sign" by default, or "decrypt"; with PKCS11 also "create", "create-single", "certificates", "rename" and "delete"
 }
@@ -56,6 +58,9 @@ func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Ad
 	}
 	c := cluster.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: inOrder(n.Rights),
 		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute)}
+	if len(c.Uses) == 0 && n.UsesOfKeys {
+		c.Uses = s.purposes(c.Slot, c.Keys)
+	}
 	if len(c.Uses) == 0 {
 		c.Uses = []string{cluster.UseOther}
 	}
@@ -139,6 +144,16 @@ func (s *Signing) checkKeys(slot string, keys []string) error {
 	return nil
 }
 
+// purposes returns the purposes that the named keys are known to have.
+func (s *Signing) purposes(slot string, names []string) (uses []string) {
+	for _, k := range s.Keys(slot) {
+		if slices.ContainsFunc(names, k.HasName) && slices.Contains(cluster.KeyKinds(), k.Purpose) && !slices.Contains(uses, k.Purpose) {
+			uses = append(uses, k.Purpose)
+		}
+	}
+	return uses
+}
+
 // A ClientChange is what changes about a signing client. What it leaves out stays as it is.
 type ClientChange struct {
 	Slot      string    `json:"slot,omitzero"`       // the label of the slot with its keys
@@ -148,6 +163,8 @@ type ClientChange struct {
 	PerMinute int       `json:"per_minute,omitzero"` // requests per minute that each node accepts: up to 1000000
 	Rights    []string  `json:"rights,omitzero"`     // all that it may do; see NewClient
 	Version   *uint64   `json:"version,omitzero"`    // make the change only if the client still has this version
+
+	UsesOfKeys bool `json:"uses_of_keys,omitzero"` // without uses, allow the purposes that the client's named keys have now
 }
 
 // Change changes what a program may sign. Its token or certificate stays.
@@ -160,6 +177,9 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version)}
 	if change.Keys != nil {
 		c.Keys = *change.Keys
+	}
+	if change.Uses == nil && change.UsesOfKeys {
+		change.Uses = s.purposes(c.Slot, c.Keys)
 	}
 	if change.Uses != nil {
 		c.Uses = change.Uses

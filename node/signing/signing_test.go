@@ -348,6 +348,35 @@ func TestChange(t *testing.T) {
 	}
 }
 
+func TestUsesOfKeys(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "p384")
+	ca := s.Keys("code")[1].Held
+	ca.Use = cluster.UseCA
+	s.apply(t, s.h.Self(), &cluster.ReportKeys{Slot: "code", Put: []cluster.Held{ca}})
+	uses := func(name string) string {
+		c, _ := s.Client(name)
+		return strings.Join(c.Uses, " ")
+	}
+	for want, n := range map[string]NewClient{
+		"other":    {Name: "default", Keys: []string{"p384"}},
+		"ca":       {Name: "derived", Keys: []string{"p384"}, UsesOfKeys: true},
+		"other ca": {Name: "both", Keys: []string{"p384", "p256"}, UsesOfKeys: true},
+		"ocsp":     {Name: "chosen", Keys: []string{"p384"}, Uses: []string{cluster.UseOCSP}, UsesOfKeys: true},
+	} {
+		if s.client(t, n); uses(n.Name) != want {
+			t.Errorf("%s may use %q, want %q", n.Name, uses(n.Name), want)
+		}
+	}
+	if s.client(t, NewClient{Name: "all", UsesOfKeys: true}); uses("all") != "other" {
+		t.Errorf("a client that names no key may use %q", uses("all"))
+	}
+	err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{"p256"}, UsesOfKeys: true})
+	if err != nil || uses("derived") != "other" {
+		t.Errorf("after the change it may use %q: %v", uses("derived"), err)
+	}
+}
+
 // TestManyAtOnce has a hundred programs sign at the same time. Then there is one entry for each in the
 // audit log, and not one for each signature.
 func TestManyAtOnce(t *testing.T) {
