@@ -6,11 +6,9 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -191,7 +189,7 @@ var writing = map[string]string{
 	"internal/sys/unixsock createSocket":    "a name; the next start makes it anew",
 	"internal/api/apiserver inspectPackage": "a copy that is deleted at once",
 
-	"identity PutRequest": "files that people carry: whole or not at all, and the command says so",
+	"identity PutRequest":        "files that people carry: whole or not at all, and the command says so",
 	"identity WriteCertificates": "as above",
 	"cmd/keyferry writeWhole":    "as above",
 	"cmd/keyferry createToken":   "as above",
@@ -207,17 +205,15 @@ var writing = map[string]string{
 	"internal/daemon/demo startAgent":        "the demo",
 	"internal/daemon/demo run":               "the demo",
 	"internal/daemon/demo writeJSON":         "the demo",
-
-	"internal/dev/testreport run":  "make test",
-	"internal/dev/packaging write": "make deb",
 }
 
 // TestEveryWriteIsKnown finds functions that write files and are not in the list: they may need a row in the table.
 func TestEveryWriteIsKnown(t *testing.T) {
 	calls := regexp.MustCompile(`^(os\.(WriteFile|Create|CreateTemp|OpenFile|Rename|Link|Symlink|Truncate)|unix\.Rename.*|bbolt\.Open|raftboltdb\.New|.*\bdb\.(Update|Batch)|(store\.)?[wW]riteFile|files\.(Write|Replace))$`)
 	found := map[string]bool{}
-	for _, dir := range slices.Sorted(maps.Keys(house)) {
-		if dir == "bench" || dir == "internal/dev/pivcard" || strings.HasSuffix(dir, "test") {
+	for _, p := range listPackages(t) {
+		dir := p.path
+		if testOnly.has(dir) {
 			continue
 		}
 		files, err := filepath.Glob("../../" + dir + "/*.go")
