@@ -44,19 +44,22 @@ PARALLEL ?= $(shell echo $$(( $(CORES) < 4 ? $(CORES) + 2 : 6 )))
 # The longest suites come first. Each keeps the events of "go test -json", with the time of each test, in RESULTS.
 SUITES  := test-daemons test-console test-nodes test-packages test-deb test-search test-race-nodes test-sequential
 RESULTS := bin/test-results
-REPORT  := bin/testreport
-GO_TEST  = $(REPORT) run $(RESULTS)/$@.json $(GO) test -json -vet=off -parallel $(PARALLEL) -timeout 40m
+REPORT  := bin/gotestsum
+GO_TEST  = $(REPORT) --jsonfile $(RESULTS)/$@.json --format-hide-empty-pkg --hide-summary all --raw-command -- \
+	$(GO) test -json -vet=off -parallel $(PARALLEL) -timeout 40m
 
 test: deps-test vet $(REPORT) ## every test: real modules, real processes, a real browser
 	@rm -f $(RESULTS)/*.json
 	@$(MAKE) --no-print-directory -k -j$(JOBS) $(SUITES); status=$$?; \
-		$(REPORT) sum $(SUITES:%=$(RESULTS)/%.json) && exit $$status
+		for suite in $(SUITES); do test -s $(RESULTS)/$$suite.json || { echo "$$suite has no results"; status=1; }; done; \
+		echo "=== Slowest"; cat $(RESULTS)/*.json | $(REPORT) tool slowest --num 15; \
+		$(REPORT) --format none --raw-command -- cat $(RESULTS)/*.json && exit $$status
 
 $(SUITES): $(REPORT) | $(RESULTS)
 $(RESULTS):
 	@mkdir -p $@
-$(REPORT): $(wildcard internal/dev/testreport/*.go)
-	$(GO) build -o $@ ./internal/dev/testreport
+$(REPORT):
+	GOBIN=$(CURDIR)/bin $(GO) install gotest.tools/gotestsum@v1.13.0
 
 # Memory for time. Not for the daemons, whose tests measure their memory.
 vet staticcheck $(filter-out test-daemons,$(SUITES)): export GOGC := 400
