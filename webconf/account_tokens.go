@@ -18,7 +18,6 @@ import (
 
 const newTokenPath = "/account/tokens/new"
 
-// A tokenRow is an API token as pages show it.
 type tokenRow struct {
 	authn.Token
 	RoleWords []string // that it has now
@@ -36,7 +35,7 @@ func (c *call) tokensOf(account string) (rows []tokenRow) {
 	return rows
 }
 
-// tokenFormView is what an account can give to a new token.
+// tokenFormView lists the roles and limits that an account can give to a new token.
 type tokenFormView struct {
 	Roles   []roleBox
 	MaxDays int
@@ -70,10 +69,12 @@ func showTokenForm(c *call, f *form) error {
 		Form: f, Data: newTokenFormView(s, s.Accounts[c.actor.Name])})
 }
 
-// createdTokenPage is the only place where the secret of a token is shown. ownerCA is as in ownerIssuesURL.
+// createdTokenPage returns the only page that shows the secret of a token. ownerCA is as in ownerIssuesURL.
 func createdTokenPage(t tokenRow, secret, url string, ownerCA bool, err error) page {
-	v := secretView{Text: "Save the token as " + t.Name + ".token, readable only by you. It is not stored.", Links: []crumb{{"Back to your account", "/account#tokens"}},
-		Facts: []secretFact{{"Token", secret, "code"}, {"ID in the audit log", t.ID, "copy"}, {"Roles", words.And(t.RoleWords), ""}, {"Valid until", t.Expires.UTC().Format(time.DateOnly), ""}}}
+	v := secretView{Text: "Save the token as " + t.Name + ".token, readable only by you. It is not stored.",
+		Links: []crumb{{"Back to your account", "/account#tokens"}},
+		Facts: []secretFact{{"Token", secret, "code"}, {"ID in the audit log", t.ID, "copy"},
+			{"Roles", words.And(t.RoleWords), ""}, {"Valid until", t.Expires.UTC().Format(time.DateOnly), ""}}}
 	ca, cacert, try := "", "", "Try it. If the machine does not trust the CA of this console’s certificate, add --ca-file or --cacert:"
 	if ownerCA {
 		ca, cacert, try = " --ca-file owner.pem", " --cacert owner.pem", "Download owner.pem to the same folder, and try it:"
@@ -90,7 +91,7 @@ func createToken(c *call) error {
 		return c.toFreshLogin(newTokenPath + "?" + tokenQuery(f).Encode())
 	}
 	req := authn.TokenRequest{Name: f.text("name"), Roles: rolesOf(f)}
-	if len(req.Roles) == 0 { // which would mean all of them
+	if len(req.Roles) == 0 { // an empty list would mean all roles
 		f.fail("roles", "Select at least one role.")
 	}
 	var err error
@@ -119,8 +120,7 @@ func tokenQuery(f *form) url.Values {
 	return query
 }
 
-// ownerIssuesURL reports whether a client of the configured URL gets the node's own certificate, rather than one from
-// files or that of a proxy.
+// ownerIssuesURL reports whether the configured URL serves the node's own certificate, rather than one from files or a proxy's.
 func (c *call) ownerIssuesURL() bool {
 	u, err := url.Parse(c.srv.node.WebURL())
 	return err == nil && !c.forwarded() && c.srv.certificate.For(u.Hostname()) == nil
@@ -132,7 +132,6 @@ func revokeTheirToken(c *call) error {
 	return revokeToken(c, c.Param("name"), paths.Login(c.Param("name")))
 }
 
-// revokeToken revokes a token of an account, and goes back to the page that lists it.
 func revokeToken(c *call, account, back string) error {
 	id := c.readForm("revoke").text("id")
 	if !slices.ContainsFunc(c.tokensOf(account), func(t tokenRow) bool { return t.ID == id }) {

@@ -42,7 +42,8 @@ func showPolicy(c *call, f *form) error {
 		role.Choices = append(role.Choices, choice{Value: r, Words: words.RoleWord(r)})
 	}
 	d := dialog{Title: "Add policy", Nav: "/policies", Guide: "people-and-approvals#before-you-set-a-policy", Action: "/policies", Button: "Set policy",
-		Warning: "The policy applies to everybody, including you and root on a node. Keep at least one more approver than it requires, because requesters cannot approve their own requests.",
+		Warning: "The policy applies to everybody, including you and root on a node. " +
+			"Keep at least one more approver than it requires, because requesters cannot approve their own requests.",
 		Fields: []input{act, {Name: "needs", Label: "Number of approvers", Hint: "In addition to the requester.", Type: "number", Min: 1, Max: 10}, role,
 			{Name: "signed", Label: "Require approvals signed with passkeys, so that a compromised node cannot forge them", Type: "checkbox"}}}
 	if p, set := c.m.State().Policies[f.text("act")]; set {

@@ -16,22 +16,21 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// An act on an HSM that others have approved is done by its author, once, exactly as it was asked for. So the form that
-// asked is kept for one click, as long as this daemon runs. Forms with codes are not: their author fills them in again.
+// An approved act on an HSM is run by its requester, once, exactly as requested. The form is therefore kept in memory, so that this
+// takes one click. Forms with codes are not kept: the requester fills them in again.
 
-// A keptForm is a form that asked for approval.
 type keptForm struct {
 	path   string // that it was sent to
 	fields []given
 }
 
-// keptForms are the forms of open requests, by the id of the request.
+// keptForms holds the forms of open requests, by request ID.
 type keptForms struct {
 	mu    sync.Mutex
 	forms map[string]keptForm
 }
 
-// keep remembers the form of a call that needs the approval of others. s says which requests are still of use.
+// keep stores the form of a call that needs approval. It drops the forms of requests that are no longer usable in s.
 func (k *keptForms) keep(s *cluster.State, id string, path string, f *form) {
 	if f == nil || slices.ContainsFunc(slices.Collect(maps.Values(f.secrets)), func(v []string) bool { return strings.Join(v, "") != "" }) {
 		return
@@ -61,13 +60,13 @@ func (k *keptForms) get(id string) keptForm {
 	return k.forms[id]
 }
 
-// requestView is a request for approval, and how its author does what was approved.
+// requestView shows a request for approval, and how its requester runs the approved action.
 type requestView struct {
 	node.ApprovalView
-	Send   string // where the form goes that does it; empty: nothing is kept
+	Send   string // the target of the kept form; empty if none is kept
 	Fields []given
-	Page   string // where it is done by hand
-	There  bool   // that is on another node
+	Page   string // the page on which to run it manually
+	There  bool   // that page is on another node
 
 	Sign   string // options for the authenticator, where an approval has to be signed
 	NoSign string // why it cannot be signed here
@@ -86,7 +85,7 @@ func newRequestView(v *situation.Situation, a approvals.View, form keptForm) req
 	return r
 }
 
-// Ending is the Result of the request, with the person named as on other pages.
+// Ending returns the Result of the request, with the user named as on other pages.
 func (r requestView) Ending() string {
 	for _, how := range []string{"done by ", "rejected by ", "withdrawn by "} {
 		if by, found := strings.CutPrefix(r.Result, how); found {
@@ -97,7 +96,7 @@ func (r requestView) Ending() string {
 	return r.Result
 }
 
-// repeatPage offers the kept form of a request to its author, who may be logged in on another node.
+// repeatPage offers the kept form of a request to its requester, who may be logged in on another node.
 func repeatPage(c *call) error {
 	a, err := c.m.Approvals.Get(c.actor, c.Param("id"))
 	if err != nil {
@@ -113,7 +112,7 @@ func repeatPage(c *call) error {
 	return c.show(page{Name: "repeat", Title: PolicyWord(a.Act), Nav: "/approvals", Data: v})
 }
 
-// whereDone is the page on which people do an act that takes approval first.
+// whereDone returns the page on which the requester runs an approved act.
 func whereDone(a approvals.View) string {
 	kind, name, _ := strings.Cut(a.Object, "/")
 	switch {

@@ -17,7 +17,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// backupRoutes is the pages about backups.
 func backupRoutes() []route {
 	return []route{
 		{get, "/backups", cluster.MayView, backupsPage, none},
@@ -49,7 +48,6 @@ type backupsView struct {
 	ThroughSoftware []string // see slotsThroughSoftware
 }
 
-// nodeBackups is the row of one node.
 type nodeBackups struct {
 	Node    string
 	Runs    []situation.BackupRow
@@ -59,7 +57,7 @@ type nodeBackups struct {
 	Option  nodeOption
 }
 
-// Headings are those of the list, with the columns for actions if the person may make backups.
+// Headings returns the headings of the list, with the action columns if the user may create backups.
 func (v backupsView) Headings(may bool) []listing.Heading {
 	list := slices.Clone(v.List.Headings)
 	if may {
@@ -157,7 +155,7 @@ func recoveryCodeOf(v recoveryCodeView, f *form) page {
 	return page{Name: "recoverycode", Title: title, Nav: "/backups", Guide: "backups#1-create-the-recovery-code", Form: f, Data: v}
 }
 
-// newRecoveryCode shows a new recovery code, once. It is typed back on another page, so that nobody copies it from this one.
+// newRecoveryCode shows a new recovery code, once. It is typed back on another page, so that it cannot be copied from this one.
 func newRecoveryCode(c *call) error {
 	f := c.readForm("new")
 	text, err := c.m.Backups.NewCode(c.actor, f.text("replace") != "")
@@ -198,10 +196,11 @@ func newClosedView(s *cluster.State) closedView {
 func closedAccountsPage(c *call) error { return showClosed(c, nil) }
 
 func showClosed(c *call, f *form) error {
-	return c.show(page{Name: "closed", Title: "Accounts after the restore", Nav: "/backups", Guide: "after-a-restore", Live: true, Form: f, Data: newClosedView(c.m.State())})
+	return c.show(page{Name: "closed", Title: "Accounts after the restore", Nav: "/backups", Guide: "after-a-restore", Live: true,
+		Form: f, Data: newClosedView(c.m.State())})
 }
 
-// openAccounts enables those that were chosen. Whoever was removed since the backup stays out.
+// openAccounts enables the selected accounts. Those that were removed since the backup stay disabled.
 func openAccounts(c *call) error {
 	f := c.readForm("open")
 	chosen := f.Values["account"]
@@ -220,7 +219,7 @@ func openAccounts(c *call) error {
 		a := s.Accounts[name]
 		cmd := &cluster.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles, Replaces: &a.Version}
 		if _, err := c.m.Cluster.Apply(c.Request().Context(), cmd, c.actor); errors.Is(err, cluster.NeedsApproval) {
-			waits = err // all of them are asked for
+			waits = err // continue, so that approval is requested for all
 		} else if err != nil {
 			return err
 		}

@@ -20,7 +20,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// mostDrilled is how many keys a page shows.
 const mostDrilled = 500
 
 type drillView struct {
@@ -84,7 +83,7 @@ func startDrill(c *call) error {
 	return c.show(drillPageOf(v, f))
 }
 
-// drillBegun leads to the result if the job ends soon, and otherwise to its progress.
+// drillBegun redirects to the result if the job ends soon, and otherwise to its progress.
 func (c *call) drillBegun(id string) error {
 	if j, err := c.job(id, briefJob); err == nil && j.State == acts.JobDone {
 		return c.redirect(paths.Drill(strings.TrimPrefix(j.Object, "drill/")))
@@ -104,7 +103,7 @@ func showDrillCards(c *call, f *form) error {
 	return c.show(drillPageOf(drillView{Open: &r, Prompt: c.backupPrompt(r, drillCardsPath+url.PathEscape(r.ID), f)}, f))
 }
 
-// giveDrillCard takes the answer of a card. The last one starts the drill.
+// giveDrillCard accepts the answer of a card. The last one starts the drill.
 func giveDrillCard(c *call) error {
 	asked := func() (card.Asked, error) { return askedForKeys(c.m.Restores.WaitingDrill(c.actor, c.Param("id"))) }
 	return c.withCard(asked, showDrillCards, func(answer []byte) error {
@@ -122,7 +121,7 @@ func giveDrillCard(c *call) error {
 type drilledView struct {
 	Drill    syncpkg.Drill
 	Sum      cluster.Drill
-	Keys     []syncpkg.DrilledKey // those with trouble first
+	Keys     []syncpkg.DrilledKey // failures first
 	FileName string
 	Path     string
 	KeyPath  string // of the key that signed
@@ -143,7 +142,8 @@ func drilledPage(c *call) error {
 }
 
 func newDrilledView(d syncpkg.Drill, jws, id string) drilledView {
-	return drilledView{Drill: d, Keys: d.Keys[:min(len(d.Keys), mostDrilled)], FileName: httpserve.DrillFileName(d), Path: paths.Drill(id), KeyPath: paths.IdentityKey(d.Node, signedBy(jws))}
+	return drilledView{Drill: d, Keys: d.Keys[:min(len(d.Keys), mostDrilled)], FileName: httpserve.DrillFileName(d),
+		Path: paths.Drill(id), KeyPath: paths.IdentityKey(d.Node, signedBy(jws))}
 }
 
 func drilledPageOf(v drilledView) page {
@@ -160,7 +160,6 @@ func drillMark(d cluster.Drill) words.Mark {
 	return words.Mark{Tone: situation.Bad, Icon: "bad", Word: "Failed"}
 }
 
-// drilledMark is what happened to a key.
 func drilledMark(r syncpkg.DrillResult) words.Mark {
 	switch r {
 	case syncpkg.Proved:

@@ -19,7 +19,7 @@ import (
 
 const cardsPath = "/backups/cards"
 
-// cardRoutes are the pages about smart cards. Where MayView is enough, it is decided later whose card or request it is.
+// cardRoutes returns the routes for smart cards. Where MayView suffices, the owner of the card or request is checked later.
 func cardRoutes() []route {
 	return []route{
 		{get, cardsPath, cluster.MayView, cardsPage, none},
@@ -72,7 +72,7 @@ func cardsPageOf(v cardsView, f *form) page {
 	return page{Name: "cards", Title: "Smart cards", Nav: cardsPath, Live: true, Form: f, Data: v}
 }
 
-// askCard begins to register a card for backups.
+// askCard starts the registration of a card for backups.
 func askCard(c *call) error {
 	f := c.readForm("register")
 	r, err := c.m.Backups.AskCard(c.actor, f.text("holder"))
@@ -137,7 +137,7 @@ func (c *call) registered(check string, err error) error {
 	return c.done(cardsPath, "The card "+check+" is registered. Write this check value on it.")
 }
 
-// addPastedCard takes the answer to any open request, as the form of earlier releases sends it.
+// addPastedCard accepts the answer to any open request, as the form of earlier releases sends it.
 func addPastedCard(c *call) error {
 	f := c.readForm("register", "answer")
 	if err := c.registered(c.m.Backups.AddCard(c.Request().Context(), c.actor, []byte(f.secret("answer")))); err != nil {
@@ -203,7 +203,7 @@ func (c *call) backupPrompt(r restore.Opened, path string, f *form) *cardPrompt 
 	return c.prompt(cardPrompt{Asked: &a, Button: "Read card", Path: path, read: read}, f)
 }
 
-// giveCard takes the answer of a card while keys are restored.
+// giveCard accepts the answer of a card while keys are restored.
 func giveCard(c *call) error {
 	asked := func() (card.Asked, error) { return askedForKeys(c.m.Restores.Opened(c.actor, c.Param("id"))) }
 	return c.withCard(asked, showOpenedBackup, func(answer []byte) error {

@@ -16,8 +16,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// The page of one smart card, and what people do with it.
-
 const pinPath = "/cards/pin"
 
 type cardView struct {
@@ -40,8 +38,9 @@ func cardPageOf(k custody.Card, account string) page {
 	return page{Name: "onecard", Title: "Card " + k.Check, Nav: cardsPath, Live: true, Data: cardView{k, paths.Card(k.Check), k.Custodian == account}}
 }
 
-// cardDialogs are the forms about a card, by the last part of their path.
-var cardDialogs = map[string]func(*cluster.State, custody.Card) (dialog, error){"hand-over": handOverDialog, "remove": removeCardDialog, "spare": spareDialog, "replace": replaceDialog}
+// cardDialogs holds the forms for a card, by the last segment of their path.
+var cardDialogs = map[string]func(*cluster.State, custody.Card) (dialog, error){"hand-over": handOverDialog, "remove": removeCardDialog,
+	"spare": spareDialog, "replace": replaceDialog}
 
 func cardDialogPage(name string) func(*call) error {
 	return func(c *call) error { return showCardDialog(c, newForm(name, nil)) }
@@ -62,15 +61,19 @@ func showCardDialog(c *call, f *form) error {
 }
 
 func handOverDialog(s *cluster.State, k custody.Card) (dialog, error) {
-	d := dialog{Title: "Hand the card over", Guide: "smart-cards#hand-a-card-over", Button: "Continue", Text: []string{"Both people must be present, to change the PIN."}}
+	d := dialog{Title: "Hand the card over", Guide: "smart-cards#hand-a-card-over", Button: "Continue",
+		Text: []string{"Both people must be present, to change the PIN."}}
 	if slots := slices.Concat(k.Slots, k.Stray); len(slots) > 0 {
 		d.Text = append(d.Text, "The card takes its shares with it, so its new holder becomes a custodian of "+words.And(slots)+".")
 	}
 	if len(k.Slots) > 0 && len(s.Custodians[k.Custodian].Cards) > 1 {
 		d.Warning = k.Custodian + " has another card with these shares. It no longer counts in Keyferry afterwards, but the slots need a new code to make it useless."
 	}
-	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, func(b cluster.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }) {
-		d.Warning = strings.TrimSpace(d.Warning + " Another card of " + k.Holder + " still opens backups afterwards: hand it over too, or choose the cards again without it.")
+	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, func(b cluster.BackupCard) bool {
+		return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check
+	}) {
+		d.Warning = strings.TrimSpace(d.Warning + " Another card of " + k.Holder +
+			" still opens backups afterwards: hand it over too, or choose the cards again without it.")
 	}
 	if k.ForSlots() {
 		people := []choice{{Value: "", Words: "Select a person"}}
@@ -79,7 +82,8 @@ func handOverDialog(s *cluster.State, k custody.Card) (dialog, error) {
 				people = append(people, choice{Value: name, Words: name})
 			}
 		}
-		d.Fields = append(d.Fields, input{Name: "account", Label: "Account of the new holder", Hint: "Only people who have no smart card yet are listed.", Type: "select", Choices: people})
+		d.Fields = append(d.Fields, input{Name: "account", Label: "Account of the new holder",
+			Hint: "Only people who have no smart card yet are listed.", Type: "select", Choices: people})
 	}
 	if k.Holder != "" {
 		d.Fields = append(d.Fields, input{Name: "holder", Label: "Name of the new holder", Hint: "For backups, the card is now registered for " + k.Holder + "."})
@@ -149,7 +153,8 @@ func spareDialog(_ *cluster.State, k custody.Card) (dialog, error) {
 }
 
 func replaceDialog(s *cluster.State, k custody.Card) (dialog, error) {
-	d := dialog{Title: "Replace a lost card for backups", Guide: "smart-cards#replace-a-lost-card", Button: "Continue", Text: []string{"Have the new card of " + k.Holder + " ready."}}
+	d := dialog{Title: "Replace a lost card for backups", Guide: "smart-cards#replace-a-lost-card", Button: "Continue",
+		Text: []string{"Have the new card of " + k.Holder + " ready."}}
 	if k.Backups {
 		d.Warning = "A new backup key is created without the lost card. Older backups still open with it, and not with the new one."
 		if len(s.Policies) > 0 {
@@ -166,7 +171,7 @@ func forBackups(k custody.Card) error {
 	return nil
 }
 
-// askSpare begins to register a card beside a backup card, or instead of it.
+// askSpare returns the handler that starts to register a spare or a replacement for a backup card.
 func askSpare(as string) func(*call) error {
 	return func(c *call) error {
 		k, err := c.card()
@@ -187,7 +192,8 @@ func askSpare(as string) func(*call) error {
 func pinPage(c *call) error { return showPIN(c, nil) }
 
 func showPIN(c *call, f *form) error {
-	step := cardStep{Title: "Change the PIN of a card", Nav: cardsPath, Guide: "smart-cards#change-a-pin", Text: "The card can be a custodian’s, one for backups, or one from another cluster."}
+	step := cardStep{Title: "Change the PIN of a card", Nav: cardsPath, Guide: "smart-cards#change-a-pin",
+		Text: "The card can be a custodian’s, one for backups, or one from another cluster."}
 	step.Prompt = c.prompt(cardPrompt{NewPIN: true, Button: "Change PIN", Path: pinPath, Back: cardsPath}, f)
 	return c.show(step.page(f))
 }

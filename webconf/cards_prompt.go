@@ -14,17 +14,17 @@ import (
 	"github.com/keyferry/keyferry/internal/web/httperr"
 )
 
-// Every page that needs a smart card has the same prompt: it waits for the card in a reader of this node, or shows the request for
-// a reader at somebody's desk.
+// Every page that needs a smart card has the same prompt: it waits for the card in a reader of this node, or shows the request for a
+// reader on the holder's own machine.
 
 const (
 	cardForm = "card"
 
-	// cardPatience covers a person at a PIN pad, twice for a hand-over.
+	// cardPatience allows for entry on a PIN pad, twice for a hand-over.
 	cardPatience = 6 * time.Minute
 )
 
-// A cardPrompt is the part of a form in which somebody presents a card.
+// A cardPrompt is the part of a form in which the user presents a card.
 type cardPrompt struct {
 	Asked  *card.Asked // nil: the PIN is changed
 	NewPIN bool
@@ -38,7 +38,6 @@ type cardPrompt struct {
 	Cards             []promptedCard
 }
 
-// A promptedCard is in a reader.
 type promptedCard struct {
 	cards.Inserted
 	Value  string
@@ -53,7 +52,7 @@ func (k promptedCard) Why() string {
 	return words.Sentence(k.Refusal.Error())
 }
 
-// DeskPath is the page with the request for a desk.
+// DeskPath returns the page that shows the request for a reader on another machine.
 func (p cardPrompt) DeskPath() string {
 	if strings.Contains(p.Path, "?") {
 		return p.Path + "&at=desk"
@@ -75,7 +74,7 @@ func (p cardPrompt) has(pad bool) bool {
 	return slices.ContainsFunc(p.Cards, func(k promptedCard) bool { return k.Refusal == nil && k.PINPad == pad })
 }
 
-// hasReader reports whether the person can use a reader of this node. A PIN never passes through another node.
+// hasReader reports whether the user can use a reader of this node. A PIN never passes through another node.
 func (c *call) hasReader() bool { return c.m.Readers.Enabled() && c.via == nil }
 
 // prompt completes a prompt with the cards that are in the readers now.
@@ -96,7 +95,7 @@ func (c *call) prompt(p cardPrompt, f *form) *cardPrompt {
 			usable++
 		}
 	}
-	for _, in := range cards { // of several, none is chosen at first: a PIN for the wrong one would use up a try
+	for _, in := range cards { // of several, none is preselected: a PIN for the wrong one would use up a try
 		value := hex.EncodeToString(in.Known.Point)
 		p.Cards = append(p.Cards, promptedCard{in, value, in.Refusal == nil && (usable == 1 || f.Value("inserted") == value)})
 	}
@@ -108,7 +107,7 @@ func (c *call) prompt(p cardPrompt, f *form) *cardPrompt {
 	return &p
 }
 
-// awaiting makes a page load itself again until its prompt has a card. One that answers a form stays, so that its errors can be read.
+// awaiting makes a page reload until its prompt has a card. A response to a form does not reload, so that its errors can be read.
 func (p page) awaiting(prompt *cardPrompt) page {
 	if prompt != nil && !prompt.AtDesk && !prompt.Ready() && !p.Failed() {
 		p.Live, p.Refresh = true, pollSeconds
@@ -116,7 +115,6 @@ func (p page) awaiting(prompt *cardPrompt) page {
 	return p
 }
 
-// readCardForm reads a form with a prompt.
 func (c *call) readCardForm() *form {
 	c.patience(cardPatience)
 	return c.readForm(cardForm, "answer", "pin", "new", "again")
@@ -131,7 +129,7 @@ func (f *form) inserted() []byte {
 	return point
 }
 
-// cardAnswer returns the answer that was pasted, or has the chosen card answer. What is wrong is in the form.
+// cardAnswer returns the pasted answer, or gets one from the chosen card. It records errors in the form.
 func (c *call) cardAnswer(f *form, asked func() (card.Asked, error)) ([]byte, error) {
 	a, err := asked()
 	if err != nil {
@@ -154,7 +152,7 @@ func (c *call) cardAnswer(f *form, asked func() (card.Asked, error)) ([]byte, er
 	return []byte(answer), nil
 }
 
-// pinField is the field to blame for what a card has refused.
+// pinField returns the field for an error from the card.
 func (f *form) pinField() string {
 	if f.secrets.Has("pin") {
 		return "pin"
@@ -162,7 +160,7 @@ func (f *form) pinField() string {
 	return ""
 }
 
-// answerField is the field to blame for an answer that was refused.
+// answerField returns the field for a refused answer.
 func (f *form) answerField() string {
 	if f.secrets.Has("answer") {
 		return "answer"
@@ -170,7 +168,7 @@ func (f *form) answerField() string {
 	return ""
 }
 
-// withCard handles a form with a prompt: take gets the answer and responds, and show draws the form again.
+// withCard handles a form with a prompt: take gets the answer and responds, and show renders the form again.
 func (c *call) withCard(asked func() (card.Asked, error), show func(*call, *form) error, take func(answer []byte) error) error {
 	return c.answerWith(c.readCardForm(), asked, show, take)
 }
@@ -186,7 +184,7 @@ func (c *call) answerWith(f *form, asked func() (card.Asked, error), show func(*
 	if err = take(answer); err == nil {
 		return nil
 	}
-	if _, ended := asked(); ended != nil { // the answer was good, and what followed has failed
+	if _, ended := asked(); ended != nil { // the answer was accepted, and a later step has failed
 		return err
 	}
 	return c.again(f, f.answerField(), err, show)

@@ -12,11 +12,10 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// The steps in which a custodian's card answers: to register, to agree to a spare, to change hands, and to activate slots.
+// This file has the steps in which a custodian's card answers: registration, consent to a spare, hand-over and activation.
 
 const cardRequestsPath = "/cards/requests/"
 
-// toCard leads to the page of a new request.
 func (c *call) toCard(a card.Asked) error { return c.redirect(cardRequestsPath + a.ID()) }
 
 func (c *call) askedCard() (card.Asked, error) {
@@ -32,7 +31,8 @@ func showCardStep(c *call, f *form) error {
 	}
 	step, prompt := stepOf(a)
 	if a.HandsOver() && c.m.Custody.Cards.NeedsApproval(c.actor, a) {
-		step.Text = "The current holder enters the PIN of the card " + card.Check(a.Cards[0]) + ", and keeps the card until the hand-over is approved. Both people then change the PIN."
+		step.Text = "The current holder enters the PIN of the card " + card.Check(a.Cards[0]) +
+			", and keeps the card until the hand-over is approved. Both people then change the PIN."
 		prompt.Button, prompt.NewPIN = "Request approval", false
 	}
 	step.Prompt = c.prompt(prompt, f)
@@ -60,7 +60,6 @@ func stepOf(a card.Asked) (cardStep, cardPrompt) {
 	return s, p
 }
 
-// answerCardRequest does what the request is for.
 func answerCardRequest(c *call) error {
 	a, err := c.askedCard()
 	if err != nil {
@@ -113,7 +112,7 @@ func handOver(c *call, a card.Asked) error {
 	})
 }
 
-// registerOwnCard asks for the password, so that nobody adds a card in a session that was left open.
+// registerOwnCard asks for the password, so that a card cannot be added in an unattended session.
 func registerOwnCard(c *call) error {
 	f := c.readForm("cards", "password", "passphrase")
 	if !c.srv.tries.Allow(c.RealIP()) {
@@ -134,18 +133,21 @@ func registerOwnCard(c *call) error {
 }
 
 func ownCardDialog(k cluster.Custodian) dialog {
-	d := dialog{Title: "Register a smart card", Nav: "/account", Guide: "m-of-n#smart-cards", Action: "/account/cards", Button: "Continue", Fields: []input{ownPassword},
+	d := dialog{Title: "Register a smart card", Nav: "/account", Guide: "m-of-n#smart-cards", Action: "/account/cards",
+		Button: "Continue", Fields: []input{ownPassword},
 		Text: []string{"You then give your shares with the card and its PIN, in every slot whose custodians are set from now on."}}
 	if custody.NeedsPassphrase(k) {
-		d.Fields = append(d.Fields, input{Name: "passphrase", Label: "Your custodian passphrase", Hint: "It still opens the shares that you have now.", Type: "password"})
+		d.Fields = append(d.Fields, input{Name: "passphrase", Label: "Your custodian passphrase",
+			Hint: "It still opens the shares that you have now.", Type: "password"})
 	}
 	if len(k.Cards) > 0 {
-		d.Title, d.Text = "Register a spare card", []string{"Have both cards ready: first the spare, then one that you have already registered. Together they count as one person."}
+		d.Title, d.Text = "Register a spare card",
+			[]string{"Have both cards ready: first the spare, then one that you have already registered. Together they count as one person."}
 	}
 	return d
 }
 
-// activateWithCard asks the person's card for the shares that nodes wait for.
+// activateWithCard asks the user's card for the shares that nodes wait for.
 func activateWithCard(c *call) error {
 	f := c.readForm("open", "passphrase", codePrefix+"*")
 	if slices.ContainsFunc(slices.Collect(maps.Keys(f.secrets)), func(field string) bool { return f.secret(field) != "" }) {

@@ -25,7 +25,7 @@ type certificatesView struct {
 	Unread keylist.Unread
 }
 
-// There is the address of this list for a node that knows more.
+// There returns the address of this list, for a link to a node that knows more certificates.
 func (v certificatesView) There() string {
 	if v.Filter.Show == keylist.ShowUnknown {
 		v.Filter.Show = ""
@@ -54,8 +54,10 @@ func certificatesPage(c *call) (err error) {
 
 func newCertificatesPage(s *situation.Situation, r keyRequest) page {
 	all := keylist.Certificates(s, r.filter.Slot, r.filter.Text, r.filter.Show)
-	t := keyTable[certificateRow]{Path: "/certificates", Sort: r.sort, Filter: r.filter, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: certificateChoices}
-	t.List = listing.Map(listing.New(r.list, all, coverageRows, keylist.CertificateColumns...), func(c keylist.Certificate) certificateRow { return newCertificateRow(s, c) })
+	t := keyTable[certificateRow]{Path: "/certificates", Sort: r.sort, Filter: r.filter,
+		Slots: slices.Sorted(maps.Keys(s.State.Slots)), Choices: certificateChoices}
+	t.List = listing.Map(listing.New(r.list, all, coverageRows, keylist.CertificateColumns...),
+		func(c keylist.Certificate) certificateRow { return newCertificateRow(s, c) })
 	return page{Name: "certificates", Title: "Certificates", Nav: "/certificates", Live: true, Data: certificatesView{t, keylist.UnreadIn(s, r.filter.Slot)}}
 }
 

@@ -8,16 +8,16 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 )
 
-// The fields that say what a certificate contains. Their names are those of issuing.Wanted in JSON.
+// This file has the fields for the contents of a certificate. Their names are the JSON names of issuing.Wanted.
 
-// noLimit is how people write issuing.NoLimit.
+// noLimit is the form value for issuing.NoLimit.
 const noLimit = "none"
 
-// wantedForm returns a form that is filled in with w.
 func wantedForm(name string, w issuing.Wanted) *form {
 	names, lines := func(list []string) string { return strings.Join(list, ", ") }, func(list []string) string { return strings.Join(list, "\n") }
 	f := newForm(name, map[string]string{
-		"use": w.Use, "common_name": w.Name, "organization": w.Organization, "organizational_unit": w.Unit, "locality": w.Locality, "state": w.State, "country": w.Country,
+		"use": w.Use, "common_name": w.Name, "organization": w.Organization, "organizational_unit": w.Unit,
+		"locality": w.Locality, "state": w.State, "country": w.Country,
 		"alternative_names": names(w.Hosts), "permitted_names": names(w.Permitted), "excluded_names": names(w.Excluded), "policies": names(w.Policies),
 		"crl_urls": lines(w.CRLs), "issuer_urls": lines(w.IssuerURLs), "ocsp_urls": lines(w.OCSPURLs),
 	})
@@ -32,9 +32,9 @@ func wantedForm(name string, w issuing.Wanted) *form {
 	return f
 }
 
-// wantedOf returns what a form asks for. A field that was sent empty is removed; one that was not sent stays.
+// wantedOf returns the contents that a form requests. A field that was sent empty is removed; one that was not sent stays.
 func wantedOf(f *form) issuing.Wanted {
-	const refused = -2 // stands for what is no number; package issuing says what is allowed
+	const refused = -2 // for input that is not a number; package issuing reports the allowed values
 	names := func(field string) []string {
 		return strings.FieldsFunc(f.text(field), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
 	}
@@ -77,7 +77,7 @@ func (f *form) filledFrom(proposal *form) *form {
 	return f
 }
 
-// dropPrivateKey empties a field into which somebody has pasted a private key, so that no page shows it.
+// dropPrivateKey empties a field that contains a pasted private key, so that no page shows it.
 func (f *form) dropPrivateKey(field string) {
 	if strings.Contains(f.text(field), "PRIVATE KEY") {
 		f.Values.Del(field)

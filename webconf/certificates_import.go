@@ -10,9 +10,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// Importing a certificate, and putting an earlier one back.
-
-// confirmView shows what an import changes, and repeats it with the person's consent.
+// confirmView shows what an import changes, and repeats it with the user's consent.
 type confirmView struct {
 	*issuing.Unconfirmed
 	Back     string // the key's certificate page
@@ -23,14 +21,14 @@ type confirmView struct {
 	Replaces string
 }
 
-// Purpose returns what people call one of cluster.HeldKinds.
+// Purpose returns the display name of one of cluster.HeldKinds.
 func (confirmView) Purpose(kind string) string { return purposeWords[kind] }
 
 func consentOf(f *form) issuing.Consent {
 	return issuing.Consent{Confirm: f.text("confirm") != "", Replaces: f.text("replaces")}
 }
 
-// importCertificate takes a certificate as a file or as text.
+// importCertificate accepts a certificate as a file or as text.
 func importCertificate(c *call) error {
 	r := c.Request()
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) { // a confirmation or approval repeats it as text
@@ -73,7 +71,7 @@ func putCertificateBack(c *call) error {
 	return c.done(paths.Certificate(slot, fp), "The earlier certificate was put back."+c.storedWithKey(slot))
 }
 
-// storedWithKey is the sentence that follows a new certificate in a slot. Where Keyferry keeps it, the page says so instead.
+// storedWithKey returns the sentence that follows a new certificate in a slot. Where Keyferry keeps it, the page says so instead.
 func (c *call) storedWithKey(slot string) string {
 	if token, err := c.m.Slots.Token(slot); err == nil && token.Profile().NoCertificates {
 		return ""
@@ -90,7 +88,7 @@ func writeCertificate(c *call) error {
 	return c.done(paths.Certificate(slot, fp), "The certificate was written to the YubiKey.")
 }
 
-// askToConfirm answers with an error status, so that a script that posts the form does not take the page for success.
+// askToConfirm answers with an error status, so that a script that posts the form does not mistake the page for success.
 func (c *call) askToConfirm(v confirmView) error {
 	return c.render(http.StatusConflict, newConfirmPage(v, paths.Certificate(c.theKey())))
 }

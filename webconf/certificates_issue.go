@@ -19,8 +19,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// The page on which a key gets its certificate.
-
 type certifyView struct {
 	issuing.Status
 	CAs       []issuing.CA // that can sign it
@@ -30,7 +28,7 @@ type certifyView struct {
 	Task      string // the form that is shown: "certify", "import", "sign" or none
 }
 
-// Who signs a certificate, besides the CA keys of the node.
+// The signers of a certificate, besides the CA keys of the node.
 const (
 	bySelf   = "self"
 	byOthers = "request"
@@ -54,14 +52,13 @@ func (c *call) showCertificate(f *form, requested bool) error {
 	return c.show(newCertifyPage(st, c.usableCAs(), f, requested))
 }
 
-// usableCAs are the CA keys with which the person may sign on this node.
+// usableCAs returns the CA keys with which the user may sign on this node.
 func (c *call) usableCAs() []issuing.CA {
 	return c.m.Issuing.CAs(slices.DeleteFunc(openSlots(c.look()), func(label string) bool {
 		return !c.may(cluster.MayManageKeys, label) || c.m.State().Slots[label].Refuses(c.actor, cluster.UsesOfKey(cluster.UseCA)...) != nil
 	})...)
 }
 
-// openSlots are the slots of this node that are open.
 func openSlots(v *situation.Situation) []string {
 	var labels []string
 	for _, s := range v.Slots {
@@ -90,18 +87,17 @@ func newCertifyPage(st issuing.Status, cas []issuing.CA, f *form, requested bool
 	return page{Name: "certify", Title: "Certificate of " + keyTitle(st), Nav: "/keys", Crumbs: certificateCrumbs(st)[:1], Form: f, Data: v}
 }
 
-// Path is the address of the page.
+// Path returns the address of the page.
 func (v certifyView) Path() string { return paths.Certificate(v.Slot, v.Fingerprint) }
 
 // IsCA reports whether the key can sign requests.
 func (v certifyView) IsCA() bool { return len(v.Chain) > 0 && v.Chain[0].CA }
 
-// Serials are what can become of the serial number when a CA certificate is renewed.
+// Serials returns the choices for the serial number of a renewed CA certificate.
 func (certifyView) Serials() []choice {
 	return []choice{{Value: "", Words: "Keep it if certificates are known to name it"}, {Value: "keep", Words: "Keep it"}, {Value: "new", Words: "Use a new one"}}
 }
 
-// certificateUses are what a certificate can be for.
 func certificateUses() (list []choice) {
 	for _, u := range issuing.Uses {
 		list = append(list, choice{Value: u.Name, Words: u.Words})
@@ -113,7 +109,7 @@ func keyTitle(st issuing.Status) string {
 	return cmp.Or(st.Label, "key "+st.Fingerprint[:min(len(st.Fingerprint), 12)])
 }
 
-// proposed is the form as it is before anybody changes it: a renewal where there is a certificate.
+// proposed returns the form with its defaults, which renew the certificate if there is one.
 func proposed(st issuing.Status, cas []issuing.CA) *form {
 	f := wantedForm("certify", st.Next)
 	f.Values.Set("signer", bySelf)
@@ -129,9 +125,10 @@ func proposed(st issuing.Status, cas []issuing.CA) *form {
 	return f
 }
 
-// orderOf returns what the form asks for, and says in the form if its signer is unknown.
+// orderOf returns the certificate request in the form, and records an error there if its signer is unknown.
 func (c *call) orderOf(f *form) issuing.Order {
-	o := issuing.Order{Wanted: wantedOf(f), Replaces: f.text("replaces"), Serial: f.text("serial"), Planned: f.text("planned"), SelfSigned: f.text("signer") == bySelf}
+	o := issuing.Order{Wanted: wantedOf(f), Replaces: f.text("replaces"), Serial: f.text("serial"),
+		Planned: f.text("planned"), SelfSigned: f.text("signer") == bySelf}
 	for _, ca := range slices.Concat(c.m.Issuing.CAs(openSlots(c.look())...), c.usableCAs()) { // the last one counts; others are refused with a reason
 		if ca.Fingerprint == f.text("signer") {
 			o.IssuerSlot, o.IssuerKey = ca.Slot, ca.Fingerprint
@@ -143,7 +140,7 @@ func (c *call) orderOf(f *form) issuing.Order {
 	return o
 }
 
-// withOrder answers the form of the page. It creates a request itself, and passes an order for a certificate to act.
+// withOrder handles the form of the page. It creates a CSR itself, and passes a request for a certificate to act.
 func (c *call) withOrder(act func(f *form, slot, fingerprint string, o issuing.Order) error) error {
 	f := c.readForm("certify")
 	slot, fp := c.theKey()
@@ -159,7 +156,7 @@ func (c *call) withOrder(act func(f *form, slot, fingerprint string, o issuing.O
 	} else if err = act(f, slot, fp, o); err == nil {
 		return nil
 	}
-	if errors.Is(err, cluster.Changed) { // the page now shows what there is
+	if errors.Is(err, cluster.Changed) { // the page now shows the current state
 		f = newForm("changed", nil)
 		f.outdated(err)
 		return showCertify(c, f)
@@ -188,10 +185,10 @@ func certifyKey(c *call) error {
 			return err
 		}
 		said := []string{"The certificate was created." + c.storedWithKey(slot)}
-		if o.Planned == "" { // nobody has seen them in a preview
+		if o.Planned == "" { // the user has not seen them in a preview
 			said = slices.Concat(said, plan.Warnings, plan.Notes)
 		}
-		return c.done(paths.Certificate(slot, fp), acts.Line(strings.Join(said, " "))) // which fits into a cookie
+		return c.done(paths.Certificate(slot, fp), acts.Line(strings.Join(said, " "))) // shortened to fit into a cookie
 	})
 }
 
@@ -229,7 +226,7 @@ func certificateFile(c *call) error {
 	return c.Blob(http.StatusOK, api.PEMChain, []byte(st.ChainPEM()))
 }
 
-// fileName is a label without what file systems do not take.
+// fileName returns a label without the characters that file systems reject.
 func fileName(label string) string {
 	name := strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' {

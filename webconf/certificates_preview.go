@@ -9,15 +9,13 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// The page that shows a certificate before it is signed.
-
 type previewView struct {
 	issuing.Plan
 	Fields     []given // of the form that it shows the result of
 	Sign, Back string  // where they go to sign it, and to change them
 }
 
-// Changes are the parts in which a renewal differs.
+// Changes returns the parts in which a renewal differs.
 func (v previewView) Changes() []issuing.Part {
 	return slices.DeleteFunc(slices.Clone(v.Parts), func(p issuing.Part) bool { return !p.Changed })
 }
@@ -33,7 +31,6 @@ func newPreviewPage(st issuing.Status, plan issuing.Plan, f *form, sign string) 
 	return page{Name: "certpreview", Title: "Review certificate", Nav: "/keys", Crumbs: certificateCrumbs(st), Data: v}
 }
 
-// certificateCrumbs lead to a page below that of a key's certificate.
 func certificateCrumbs(st issuing.Status) []crumb {
 	return []crumb{{"Key " + keyTitle(st), paths.Key(st.Slot, st.Fingerprint)}, {"Certificate", paths.Certificate(st.Slot, st.Fingerprint)}}
 }
@@ -49,7 +46,7 @@ func detailParts(act, detail string) splitDetail {
 	return splitDetail{about, parts}
 }
 
-// shortDetail is the detail of an act for a list: of a certificate only the names and the type.
+// shortDetail returns the detail of an act for a list: of a certificate only the names and the type.
 func shortDetail(act, detail string) string {
 	d := detailParts(act, detail)
 	texts := []string{d.About}

@@ -19,7 +19,7 @@ func (c *call) pendingRequest() (*issuing.PendingRequest, error) {
 	return c.m.Issuing.Pending(ctx, slot, fp)
 }
 
-// keptFile sends the pending request of a key as request.csr, or one of its earlier or issued certificates as SHA256.pem or SHA256-chain.pem.
+// keptFile sends a key's pending request as request.csr, or an earlier or issued certificate as SHA256.pem or SHA256-chain.pem.
 func keptFile(c *call) error {
 	notFound := &cluster.Error{Code: cluster.NotFound, Message: "this key has no such certificate or pending request"}
 	if c.Param("file") == "request.csr" {

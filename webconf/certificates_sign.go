@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A CA key signs the request of another machine: read the request, choose what to issue, review, sign.
+// A CA key signs the request of another machine in four steps: read the request, choose the contents, review, sign.
 
 type signView struct {
 	issuing.Status
@@ -22,7 +22,8 @@ type signView struct {
 }
 
 func newSignPage(st issuing.Status, asked issuing.Asked, f *form) page {
-	return page{Name: "certsign", Title: "Sign certificate request", Nav: "/keys", Crumbs: certificateCrumbs(st), Form: f, Data: signView{st, asked, certificateUses()}}
+	return page{Name: "certsign", Title: "Sign certificate request", Nav: "/keys", Crumbs: certificateCrumbs(st), Form: f,
+		Data: signView{st, asked, certificateUses()}}
 }
 
 // readSignForm reads a form with a request as a file or as text, and leaves it there in PEM.
@@ -67,7 +68,7 @@ func signingOf(f *form, asked issuing.Asked) issuing.Signing {
 	return issuing.Signing{Request: []byte(f.text("request")), Copy: copies, Use: w.Use, Hosts: w.Hosts, Days: w.Days, Terms: w.Terms, Planned: f.text("planned")}
 }
 
-// signProposal is the form before the operator has chosen. A request cannot preselect a CA certificate.
+// signProposal returns the form with its defaults. A request cannot preselect a CA certificate.
 func signProposal(asked issuing.Asked) *form {
 	w := asked.Proposal
 	if w.Use == issuing.ForCA || w.Use == issuing.ForTLS && len(w.Hosts) == 0 {
@@ -87,7 +88,7 @@ func (c *call) showSign(asked issuing.Asked, f *form) error {
 	return c.show(newSignPage(st, asked, f))
 }
 
-// signAgain shows the operator's choices with what was wrong.
+// signAgain shows the form again with the operator's choices and an error.
 func (c *call) signAgain(asked issuing.Asked, f *form, err error) error {
 	if !f.outdated(err) {
 		if err := f.blame(issuing.Field(err), err); err != nil {
@@ -165,7 +166,8 @@ func (c *call) showSigned(sha256 string) error {
 	if err != nil {
 		return err
 	}
-	return c.show(newSignedPage(c.look(), st, issuing.Signed{Chain: kept.ChainPEM, SHA256: kept.SHA256, Plan: issuing.Plan{Subject: kept.Subject, Until: kept.Until}}))
+	return c.show(newSignedPage(c.look(), st, issuing.Signed{Chain: kept.ChainPEM, SHA256: kept.SHA256,
+		Plan: issuing.Plan{Subject: kept.Subject, Until: kept.Until}}))
 }
 
 type signedView struct {

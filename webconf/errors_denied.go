@@ -6,8 +6,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// inRoles names the missing role for a refusal that came after the handler began: which slot a form is about is known only once it was read. The
-// refusal itself is left to where commands are applied, which also records it.
+// inRoles names the missing role in a refusal from within a handler, since the slot of a form is known only after it is read. The
+// refusal itself comes from applying the command, which also records it.
 func (c *call) inRoles(err error) error {
 	if e, ok := errors.AsType[*cluster.Error](err); !ok || e.Code != cluster.Denied || c.form == nil {
 		return err

@@ -18,7 +18,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// escrowRoutes is the pages about keys in escrow, and the master escrow keys that open them.
 func escrowRoutes() []route {
 	return []route{
 		{get, paths.Escrow, cluster.MayView, escrowPage, none},
@@ -39,10 +38,10 @@ type escrowView struct {
 	Node     string   // that creates master escrow keys
 	Slots    []string // of that node that can have them
 	Defaults []string // slots with an active master escrow key
-	Approval string   // who has to approve that a key is recovered; empty: nobody has decided
+	Approval string   // who must approve a recovery; empty if no policy is set
 }
 
-// nodeWith returns a node that forms reach and its slots that fit: this node if it has any.
+// nodeWith returns a reachable node and its slots that satisfy fits, preferring this node.
 func nodeWith(s *situation.Situation, fits func(cluster.Slot) bool) (node string, slots []string) {
 	labels := slices.Sorted(maps.Keys(s.State.Slots))
 	for _, name := range append([]string{s.Node}, s.Names()...) {
@@ -85,7 +84,7 @@ func (v escrowView) HasMaster() bool {
 	return slices.ContainsFunc(v.Masters, func(m escrow.Master) bool { return v.Used(m) && len(m.Nodes) > 0 })
 }
 
-// DefaultChoices are the slots that can be the default.
+// DefaultChoices returns the slots that can be the default.
 func (v escrowView) DefaultChoices() []choice {
 	list := choices(v.Defaults)
 	for i := range list {
@@ -94,7 +93,7 @@ func (v escrowView) DefaultChoices() []choice {
 	return list
 }
 
-// takeKey takes a key into escrow that is on this node.
+// takeKey puts a key of this node into escrow.
 func takeKey(c *call) error {
 	f := c.readForm("escrow")
 	slot, fp := c.theKey()
@@ -107,7 +106,7 @@ func takeKey(c *call) error {
 	return c.done(paths.Key(slot, fp), "The key is in escrow.")
 }
 
-// warnOfEscrow warns on the next page where a key has a copy in escrow that nobody can rely on, and reports whether it did.
+// warnOfEscrow warns on the next page if the escrow copy of a key cannot be relied on, and reports whether it did.
 func (c *call) warnOfEscrow(fingerprint string) bool {
 	warning := coverage.EscrowCopyOf(c.m.State(), fingerprint).Warning()
 	if warning != "" {
@@ -200,7 +199,7 @@ func showEscrowed(c *call, f *form) error {
 	if len(own) == 0 {
 		node, _ = nodeWith(c.look(), func(cluster.Slot) bool { return true })
 	}
-	v.Node, v.Slots = node, own // where the key was comes first
+	v.Node, v.Slots = node, own // the key's original slot comes first
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		if _, seated := s.Slots[label].Seats[node]; seated && label != v.Slot {
 			v.Slots = append(v.Slots, label)
@@ -214,7 +213,7 @@ func newEscrowedPage(v escrowedView, f *form) page {
 	return page{Name: "escrowed", Title: "Key " + v.Label + " in escrow", Nav: paths.Escrow, Form: f, Data: v}
 }
 
-// recoverKey asks others to approve that a key comes back. Once they have, it does what was approved.
+// recoverKey requests approval to recover a key or, once that is approved, recovers it.
 func recoverKey(c *call) error {
 	f := c.readForm("recover")
 	before := c.m.State()

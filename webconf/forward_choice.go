@@ -21,15 +21,15 @@ const noneSelected = "Select at least one node."
 // protocolForward is the first protocol whose nodes take forwarded requests.
 const protocolForward = 4
 
-// A nodeOffer is what a form says about one node.
+// A nodeOffer describes one node in a form.
 type nodeOffer struct {
-	Selected bool   // at first
+	Selected bool   // by default
 	Note     string // a few words beside the name, such as "closed"
 	Cannot   string // why it cannot be selected, such as "has this slot"
 	Omit     bool   // the form is not about this node
 }
 
-// A nodeChoice is the nodes on which a form can act. The template "onnodes" draws it.
+// A nodeChoice lists the nodes on which a form can act. The template "onnodes" renders it.
 type nodeChoice struct {
 	Form  string // as for readForm
 	Page  string // address of the page with the form
@@ -43,7 +43,7 @@ type nodeOption struct {
 	Mark words.Mark // why a request would not reach it now; zero if it would
 }
 
-// newNodeChoice asks offer about each node. Handlers use chooseNodes, which also looks at the request.
+// newNodeChoice calls offer for each node. Handlers use chooseNodes, which also considers the request.
 func newNodeChoice(s *situation.Situation, form string, offer func(node string) nodeOffer) nodeChoice {
 	choice := nodeChoice{Form: form}
 	if len(s.State.Nodes) == 1 {
@@ -66,8 +66,7 @@ func newNodeChoice(s *situation.Situation, form string, offer func(node string) 
 	return choice
 }
 
-// chooseNodes returns the choice for a form of this page. A selection that was sent with the form, or is in the
-// address as ?on=, replaces that of offer.
+// chooseNodes returns the choice for a form of this page. A selection in the form or in ?on= overrides that of offer.
 func (c *call) chooseNodes(form string, offer func(node string) nodeOffer) nodeChoice {
 	if c.via != nil {
 		return nodeChoice{Form: form}

@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// relay answers /on/NODE/PATH with what that node makes of PATH.
+// relay answers /on/NODE/PATH with that node's response to PATH.
 func relay(c *call) error {
 	req, node := c.Request(), c.Param("node")
 	path, ok := strings.CutPrefix(req.URL.EscapedPath(), paths.On(node, ""))
@@ -53,7 +53,7 @@ func relay(c *call) error {
 	return c.relayAnswer(answer, c.srv.confinement(node, there))
 }
 
-// forward sends this request to another node, in the name of the person who is logged in.
+// forward sends this request to another node, on behalf of the logged-in user.
 func (c *call) forward(node, uri string, body io.Reader) (forward.Answer, *forward.File, error) {
 	req, login := c.Request(), c.session.Data
 	if !c.m.Peers.AnswersNow(req.Context(), node) {
@@ -63,7 +63,6 @@ func (c *call) forward(node, uri string, body io.Reader) (forward.Answer, *forwa
 		Login: forward.Login{Account: login.Account, Hash: login.Hash, Epoch: login.Epoch, Origin: c.origin()}}, body)
 }
 
-// confinement is for a page of another node.
 func (s *Server) confinement(node string, page *url.URL) forward.Confinement {
 	return forward.Confinement{Prefix: paths.On(node, ""), Base: page, Icons: s.static.url("icons.svg"),
 		There: func(path string) bool { return s.routeOf(get, path).forwards() }}
@@ -78,7 +77,7 @@ func (c *call) relayFile(file *forward.File) error {
 	}
 	if err := c.Stream(http.StatusOK, "application/octet-stream", file); err != nil {
 		c.srv.log.Warn("a download from another node was cut off", "node", c.on, "error", err)
-		panic(http.ErrAbortHandler) // so that the browser does not take the file for complete
+		panic(http.ErrAbortHandler) // so that the browser sees that the file is incomplete
 	}
 	return nil
 }
@@ -113,7 +112,7 @@ func (c *call) relayAnswer(a forward.Answer, confine forward.Confinement) error 
 	return c.send(a.Status, d)
 }
 
-// confined returns what this node shows of another node's page.
+// confined returns the sanitized form of another node's page.
 func (c *call) confined(from *forward.Page, confine forward.Confinement) filled {
 	p := page{Name: from.Name, Title: withoutNode(from.Title, c.on), Nav: from.Nav, Guide: from.Guide, Form: &form{Name: from.Form}}
 	if c.Request().Method == get {

@@ -26,7 +26,7 @@ type resultsView struct {
 	Single    bool   // it is about one page or form under /on/NODE/
 }
 
-// A resultRow is what became of a form on one node.
+// A resultRow is the result of a form on one node.
 type resultRow struct {
 	forward.Result
 	Mark words.Mark

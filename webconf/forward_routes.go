@@ -16,9 +16,9 @@ func remoteRoutes() []route {
 	}
 }
 
-// forwardable are the routes that a person who is logged in on another node can use, besides those in selectable: pages that show
-// what only this node knows, and their forms. Root on that node can use them in anybody's name. So never add one that logs in, changes
-// an account, approves, shows a secret, or changes the recovery code, the owner, who rules the cluster, or what opens the node key.
+// forwardable lists the routes that a user who is logged in on another node can use, besides those in selectable: pages that show what
+// only this node knows, and their forms. Root on that node can use them as any user. So never add one that logs in, changes an
+// account, approves, shows a secret, or changes the recovery code, the owner, who controls the cluster, or what opens the node key.
 var forwardable = []string{
 	"GET /hsm", "POST /hsm/reload", "GET /hsm/modules", "GET /hsm/new-module", "POST /hsm/new-module",
 	"GET /hsm/modules/:module", "POST /hsm/modules/:module", "POST /hsm/modules/:module/remove",
@@ -60,7 +60,7 @@ type selectableForm struct {
 	plain []string // its fields that are not secret, and are filled in again
 }
 
-// selectable are the routes whose forms can have the template "onnodes".
+// selectable lists the routes whose forms can have the template "onnodes".
 var selectable = map[string]selectableForm{
 	"POST /new-slot":                   {"Create slot", []string{"label", "module", "mode", "sync", "replace_code", "open_alone", "send_keys"}},
 	"POST /slots/:label/activate":      {"Activate slot", []string{namePrefix + "code"}},

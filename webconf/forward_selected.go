@@ -26,7 +26,7 @@ func (r route) run(c *call) error {
 	if len(nodes) == 0 && !sent.Has(onFormField) || slices.Equal(nodes, []string{here}) {
 		return r.handle(c)
 	}
-	if c.via != nil { // or that node could have a form of its page act on others
+	if c.via != nil { // otherwise that node could make a form on its page act on other nodes
 		return httperr.Invalid("a form under %s acts only on that node: to select nodes, open its page from the menu", paths.On(here, "/"))
 	}
 	for i, node := range nodes {
@@ -41,7 +41,7 @@ func (r route) run(c *call) error {
 	run := kind.newRun(c)
 	local := *c
 	local.answer = &forward.Answer{}
-	triesCode := sent.Get("old") != "" || sent.Get("code") != "" && r.path != "/new-slot" // which sets it
+	triesCode := sent.Get("old") != "" || sent.Get("code") != "" && r.path != "/new-slot" // a new slot sets the code
 	run.Results = forward.Each(nodes, triesCode, func(node string) (forward.Answer, error) {
 		c.patience(uploadTime)
 		if node != here {

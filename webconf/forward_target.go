@@ -14,9 +14,8 @@ import (
 	"github.com/keyferry/keyferry/internal/web/httperr"
 )
 
-// This node as the target of a forwarded request: the same guard and handler as for a browser, with the answer collected.
+// A forwarded request passes the same guard and handler as a browser's, and its response is collected in an Answer.
 
-// serveForwarded has the node answer forwarded requests with these routes.
 func (s *Server) serveForwarded(routes []route) {
 	routes, s.routes = slices.Clone(routes), map[string]route{}
 	for i, r := range routes {
@@ -52,7 +51,7 @@ func (c *call) fromNode() error {
 	return nil
 }
 
-// collect makes a page the answer. Only for another node is it drawn now.
+// collect stores a page as the answer. It renders the page only if the answer is for another node.
 func (c *call) collect(status int, p page) error {
 	answer := &forward.Page{Name: p.Name, Title: p.Title, Nav: p.Nav, Guide: p.Guide, Script: p.Script, Live: p.Live, Refresh: p.Refresh}
 	for _, step := range p.Crumbs {
@@ -79,7 +78,6 @@ func (c *call) collect(status int, p page) error {
 	return nil
 }
 
-// collectError makes an error the answer.
 func (c *call) collectError(err error) {
 	if errors.Is(err, errMustChange) {
 		err = httperr.New(http.StatusForbidden, api.Denied, "%w", err)
@@ -89,7 +87,7 @@ func (c *call) collectError(err error) {
 	c.collectCause(err)
 }
 
-// collectCause says what an error means for the other nodes of a form, and for its result.
+// collectCause records what an error means for the form's result and for its other nodes.
 func (c *call) collectCause(err error) {
 	if err == nil {
 		return

@@ -17,9 +17,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// The list of all keys, and what it shares with the matrix of keys and nodes.
-
-// A keyRequest is what somebody asks of a list of keys.
+// A keyRequest holds the parameters of a list of keys. The matrix of keys and nodes uses it too.
 type keyRequest struct {
 	path   string
 	filter situation.KeyFilter
@@ -40,7 +38,7 @@ type keyTable[Row any] struct {
 	Picks        bool // some rows can be selected, to accept them
 }
 
-// A keyStart is the beginning of a row.
+// A keyStart holds the first cells of a row.
 type keyStart struct {
 	*coverage.KeyCoverage
 	Copies keylist.Copies
@@ -82,7 +80,8 @@ func (c *call) sorted(path string, filter url.Values, order string) (listing.Req
 	return r, nil
 }
 
-func newKeyTable[Row any](s *situation.Situation, r keyRequest, keys keylist.List, columns []listing.Column[keylist.Key], row func(keyStart) Row) keyTable[Row] {
+func newKeyTable[Row any](s *situation.Situation, r keyRequest, keys keylist.List,
+	columns []listing.Column[keylist.Key], row func(keyStart) Row) keyTable[Row] {
 	shown := listing.New(r.list, keys.Keys, coverageRows, columns...)
 	t := keyTable[Row]{Path: r.path, Sort: r.sort, Filter: r.filter, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Summary: s.Summary}
 	for _, c := range situation.KeyChoices {

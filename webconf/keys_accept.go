@@ -9,9 +9,8 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// Keys that cannot travel: people accept that they stay where they are, or replace them.
+// Users either accept that keys which cannot be copied stay where they are, or replace them.
 
-// acceptKey accepts that one key stays where it is.
 func acceptKey(c *call) error {
 	f := c.readForm("accept")
 	d, err := c.keyDetails()
@@ -36,7 +35,7 @@ func reportKeyAgain(c *call) error {
 	return c.done(paths.Key(slot, fp), "The key is reported again where nodes or backups lack it.")
 }
 
-// acceptKeys accepts the ticked keys of a list. Each is named by its fingerprint and its slot.
+// acceptKeys accepts the selected keys of a list. Each is named by its fingerprint and its slot.
 func acceptKeys(c *call) error {
 	f := c.readForm("accept")
 	keys, path, list := f.Values["key"], "/coverage", newCoveragePage

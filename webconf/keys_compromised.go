@@ -10,12 +10,12 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// theftsPage lists the compromised keys, until they are dealt with.
+// theftsPage lists the compromised keys that are not resolved yet.
 func theftsPage(c *call) error {
 	return c.show(page{Name: "thefts", Title: "Stolen nodes", Nav: "/cluster", Data: c.m.Thefts()})
 }
 
-// settleStolen says of one key, or of all of a node, that they are dealt with.
+// settleStolen marks one key, or all keys of a node, as resolved.
 func settleStolen(c *call) error {
 	f := c.readForm("settle")
 	if err := c.m.SettleStolen(c.Request().Context(), c.actor, f.text("record"), f.text("key")); err != nil {
@@ -24,7 +24,6 @@ func settleStolen(c *call) error {
 	return c.done("/cluster/stolen", "Marked as resolved.")
 }
 
-// theftsCSV is the list for spreadsheets.
 func theftsCSV(c *call) error {
 	c.Response().Header().Set("Content-Type", "text/csv; charset=utf-8")
 	httpserve.Attach(c, "stolen-keys.csv")

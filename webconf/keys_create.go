@@ -16,8 +16,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// The form by which a key is created in a slot.
-
 type createKeyView struct {
 	keyForm
 	issuing.Offer          // of the slot in the address
@@ -64,7 +62,7 @@ func newKeyForm(s *cluster.State, k keyForm, offer issuing.Offer, f *form) page 
 	return k.page("newkey", "Create key", f, v)
 }
 
-// newKeyTravels says how a new key gets to the other nodes; empty where there are none.
+// newKeyTravels describes how a new key reaches the other nodes. It is empty if there are none.
 func newKeyTravels(s *cluster.State, made issuing.Created) string {
 	slot := s.Slots[made.Slot]
 	unable := slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
@@ -92,8 +90,10 @@ func createKey(c *call) error {
 		return showNewKey(c, f)
 	}
 	c.patience(createTime)
-	n := issuing.NewKey{Type: f.text("type"), Label: f.text("label"), ID: f.text("id"), Kind: f.text("use"), Decrypt: f.text("decrypt") != "", Uncertified: f.text("certificate") == "", Escrow: f.text("escrow") != ""}
-	d := issuing.OnDevice{NotExtractable: f.text("not_extractable") != "", PIVSlot: f.text("piv_slot"), Replaces: f.text("replaces"), ManagementKey: f.secret("management_key")}
+	n := issuing.NewKey{Type: f.text("type"), Label: f.text("label"), ID: f.text("id"), Kind: f.text("use"),
+		Decrypt: f.text("decrypt") != "", Uncertified: f.text("certificate") == "", Escrow: f.text("escrow") != ""}
+	d := issuing.OnDevice{NotExtractable: f.text("not_extractable") != "", PIVSlot: f.text("piv_slot"),
+		Replaces: f.text("replaces"), ManagementKey: f.secret("management_key")}
 	made, err := c.m.Issuing.CreateWith(c.Request().Context(), c.actor, slot, n, d)
 	if err != nil {
 		return c.again(f, newKeyField(err, d), err, showNewKey)
@@ -127,7 +127,7 @@ func newKeyField(err error, d issuing.OnDevice) string {
 	return "label"
 }
 
-// awaitCopies gives automatic synchronization a moment, so that the next page does not report the new key as missing.
+// awaitCopies waits briefly for automatic synchronization, so that the next page does not report the new key as missing.
 func awaitCopies(c *call, slot, fingerprint string) {
 	acts.AwaitState(c.Request().Context(), c.m.Cluster, 2*time.Second, func(s *cluster.State) bool {
 		for node, seat := range s.Slots[slot].Seats {

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A keyForm is what the forms that create and import a key share. They are below a slot, or have the choice of all slots.
+// A keyForm holds the common data of the forms that create and import a key. They belong to one slot, or offer all slots.
 type keyForm struct {
 	Slot, Node string   // Slot is that of the address, if it has one
 	Slots      []string // that take the key on this node
@@ -29,7 +29,7 @@ type otherSlot struct {
 	Path       string // of the form on another node; empty if there is none
 }
 
-// errOwnForm is why a slot is not in the form for all slots: its device needs other fields.
+// errOwnForm excludes a slot from the form for all slots, because its device needs other fields.
 var errOwnForm = errors.New("the slot has its own form")
 
 // activeOn returns one of some nodes that is online and has a slot active, this one if possible. It is empty if there is none.
@@ -104,7 +104,7 @@ func (c *call) showKeyForm(name string, f *form, prepare func(slot string) error
 	return c.show(draw(k))
 }
 
-// slotOfKey returns the slot that a keyForm was sent for, and says in the form if there is none.
+// slotOfKey returns the slot that a keyForm was sent for, and records an error in the form if there is none.
 func (c *call) slotOfKey(f *form) string {
 	slot := cmp.Or(c.Param("label"), f.Value("slot"))
 	if slot == "" {
@@ -124,7 +124,6 @@ func (k keyForm) kinds(s *cluster.State, of func(cluster.Slot) []choice) (list [
 	return list
 }
 
-// addChoice appends a choice unless the list has one with its value.
 func addChoice(list []choice, c choice) []choice {
 	if slices.ContainsFunc(list, func(other choice) bool { return other.Value == c.Value }) {
 		return list

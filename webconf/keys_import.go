@@ -16,7 +16,7 @@ import (
 
 const importKeyScript = "importkey.js"
 
-// The page that imports a private key. Its script wraps the key for the HSM, so the server never has it in plaintext.
+// An importKeyView is the page that imports a private key. Its script wraps the key for the HSM, so the server never sees the plaintext.
 type importKeyView struct {
 	keyForm
 	Transports      map[string]string // by slot: the key for which it is wrapped, base64
@@ -49,7 +49,7 @@ func newImportKeyPage(s *cluster.State, k keyForm, transports map[string]string,
 	return p
 }
 
-// importKinds are what an imported key can be for. The first choice leaves that to its certificate.
+// importKinds returns the possible purposes of an imported key. The first choice leaves that to its certificate.
 func importKinds(slot cluster.Slot, chosen string) []choice {
 	kinds := keyKinds(slot, func(kind string) string { return kind }, chosen)
 	if len(kinds) == 0 {
@@ -94,7 +94,8 @@ func importKey(c *call) error {
 // uncertifiedKey finds the key if an earlier import stored it without its certificate, so that the same file can complete it.
 func uncertifiedKey(c *call, slot string, b issuing.BroughtKey) (issuing.Created, bool) {
 	s, err := c.m.Issuing.Status(c.Request().Context(), slot, syncpkg.Key{Public: b.Public}.Fingerprint())
-	return issuing.Created{Slot: slot, Node: s.Node, Label: s.Label, Fingerprint: s.Fingerprint}, err == nil && s.Label == b.Label && len(s.Chain) == 0 && !b.Escrow
+	return issuing.Created{Slot: slot, Node: s.Node, Label: s.Label, Fingerprint: s.Fingerprint},
+		err == nil && s.Label == b.Label && len(s.Chain) == 0 && !b.Escrow
 }
 
 // finishKeyImport stores the certificates of a key, and says what is left in the file. others is the number of objects that are neither key

@@ -11,11 +11,11 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// attention is what the header counts on every page.
+// attention holds the counts in the header of every page.
 type attention struct {
 	Alerts    int
 	AlertTone string // of the worst
-	Decisions int    // that wait for the person
+	Decisions int    // that wait for the user
 
 	// Stale says why the data of all pages may be outdated. It is the only alert that pages repeat.
 	Stale *situation.Problem
@@ -45,7 +45,7 @@ func counted(alerts []situation.Alert) []situation.Alert {
 	return alerts
 }
 
-// alerts have no links to pages that the person may not open.
+// alerts returns the alerts, without links to pages that the user may not open.
 func (c *call) alerts() []situation.Alert {
 	list := c.look().Alerts()
 	for _, a := range list {
@@ -65,13 +65,13 @@ type alertsView struct {
 	Unheard       []string // nodes whose own problems are not known
 }
 
-// An alertView is an alert in which nothing is said twice.
+// An alertView is an alert without repeated text.
 type alertView struct {
 	situation.Problem             // the heading, with the remedy and link that all causes share
 	Causes, Effects   problemList // no causes if there is only one
 }
 
-// A problemList has its first problems in view, and the rest folded.
+// A problemList shows its first problems, and collapses the rest.
 type problemList struct{ First, Rest []situation.Problem }
 
 func newProblemList(list []situation.Problem) problemList {

@@ -23,7 +23,7 @@ type dialog struct {
 	Back           string // where "Cancel" leads; empty: to Nav
 }
 
-// page draws the dialog with what was entered in f.
+// page returns the dialog as a page, with the values of f.
 func (d dialog) page(f *form) page {
 	fields := make([]input, len(d.Fields))
 	for i, in := range d.Fields {
@@ -40,12 +40,12 @@ func (d dialog) Uploads() bool {
 	return slices.ContainsFunc(d.Fields, func(in input) bool { return in.Type == "file" })
 }
 
-// typeName is the field in which people confirm what cannot be undone.
+// typeName returns the field in which the user types a name to confirm an irreversible action.
 func typeName(name string) input {
 	return input{Name: "name", Label: "Type " + name + " to confirm", Pattern: regexp.QuoteMeta(name)}
 }
 
-// ownPassword is the field in which people prove that the session is theirs.
+// ownPassword is the field in which users prove that the session is theirs.
 var ownPassword = input{Name: "password", Label: "Your password", Type: "password", Autocomplete: "current-password"}
 
 // A secretView shows a new secret, once. It has no field for a password, so the page gets copy buttons.
@@ -63,7 +63,7 @@ type secretView struct {
 // A secretFact is a value on that page. With the class "code", "block" or "copy" it can be copied.
 type secretFact struct{ Name, Value, Class string }
 
-// page draws the secret. err is nil, or says whose approval it waits for.
+// page returns the page with the secret. err is nil, or names the approval that is pending.
 func (v secretView) page(title, nav string, err error) page {
 	if v.Approval = httperr.Approval(err); v.Approval != "" {
 		v.Waits = words.Sentence(httperr.Classify(err).Message)

@@ -8,17 +8,17 @@ import (
 	"github.com/keyferry/keyferry/internal/status/situation"
 )
 
-// A frame is what surrounds every page.
+// A frame holds the data of the layout around every page.
 type frame struct {
 	Node    string
 	Via     string // the node of the login, if that is another: the page must not offer forms that are not forwardable
 	On      string // the other node whose page this is
 	Cluster string
-	Account string // empty when nobody is logged in
-	Theme   string // "light", "dark" or "" for what the system has
+	Account string // empty before a login
+	Theme   string // "light", "dark" or "" for the system setting
 	Back    string // the path of this page
 	Nodes   []nodeLink
-	Menu    []section // nil for people who may see nothing of the cluster
+	Menu    []section // nil for users who may not view the cluster
 	Notes   []string
 	Undone  []string // warnings about what the last action left undone
 
@@ -26,10 +26,10 @@ type frame struct {
 
 	zone  *time.Location                        // in which times are shown; nil: UTC
 	may   func(cluster.Permission, string) bool // nil: nothing
-	state *cluster.State                        // nil where nobody is logged in
+	state *cluster.State                        // nil before a login
 }
 
-// May reports whether the person has a permission, for a slot where it is about one. What they may not do is not offered.
+// May reports whether the user has a permission, optionally for a slot. Templates hide what the user may not do.
 func (f frame) May(permission string, slot ...string) (bool, error) {
 	p, label := cluster.Permission(permission), cluster.AnySlot
 	if err := cluster.CheckPermission(p); err != nil { // a mistake in a template
@@ -44,7 +44,7 @@ func (f frame) May(permission string, slot ...string) (bool, error) {
 // InUTC reports whether times are shown in UTC.
 func (f frame) InUTC() bool { return f.zone == nil }
 
-// frame gathers what surrounds a page. People who are not logged in see only the name of the cluster.
+// frame returns the frame of a page. Visitors who are not logged in see only the name of the cluster.
 func (c *call) frame(p page) frame {
 	f := frame{Node: c.srv.node.Name(), On: c.on, Theme: c.theme(), zone: c.zone(), Back: c.Request().URL.RequestURI()}
 	if c.Request().Method != http.MethodGet {
@@ -67,7 +67,7 @@ func (c *call) frame(p page) frame {
 	return f
 }
 
-// surround fills in what a person who may view the cluster sees around a page.
+// surround adds the parts of the frame that require permission to view the cluster.
 func (f *frame) surround(v *situation.Situation, p page, counterpart string) {
 	alerts := v.Alerts()
 	f.state, f.Menu = v.State, menu

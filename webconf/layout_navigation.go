@@ -21,7 +21,6 @@ type tab struct {
 	needs      cluster.Permission // of its route
 }
 
-// menu is the navigation.
 var menu = []section{
 	{"Overview", "status", []tab{
 		{"Overview", "/", "overview", "console", cluster.MayView},
@@ -85,13 +84,13 @@ func locate(path string) (section, tab) {
 	return section{}, tab{}
 }
 
-// Section is the entry of the menu that the page belongs to.
+// Section returns the entry of the menu that the page belongs to.
 func (p page) Section() string {
 	s, _ := locate(p.Nav)
 	return s.Text
 }
 
-// Tabs are those of the page's section that the person may open, if the page is one of them.
+// Tabs returns the tabs of the page's section that the user may open, if the page is one of them.
 func (p page) Tabs() []tab {
 	s, t := locate(p.Nav)
 	if t.template != p.Name || len(p.Crumbs) > 0 || s.Text == "" || len(s.Tabs) < 2 || p.may == nil {
@@ -100,10 +99,10 @@ func (p page) Tabs() []tab {
 	return slices.DeleteFunc(slices.Clone(s.Tabs), func(t tab) bool { return !p.may(t.needs, cluster.AnySlot) })
 }
 
-// A crumb is one step of the way to a page.
+// A crumb is a link in the breadcrumb trail.
 type crumb struct{ Text, Path string }
 
-// Way leads to a page below a tab: the tab, and then the page's Crumbs.
+// Way returns the breadcrumb trail of a page below a tab: the tab, and then the page's Crumbs.
 func (p page) Way() []crumb {
 	_, t := locate(p.Nav)
 	if t.Path == "" || t.template == p.Name && len(p.Crumbs) == 0 {
@@ -112,7 +111,7 @@ func (p page) Way() []crumb {
 	return append([]crumb{{t.Text, t.Path}}, p.Crumbs...)
 }
 
-// GuidePath is the address of the guide that explains the page, or empty.
+// GuidePath returns the address of the guide that explains the page, or empty.
 func (p page) GuidePath() string {
 	guide := p.Guide
 	if guide == "" {

@@ -32,7 +32,7 @@ func nodeLinks(v *situation.Situation, marks map[string]words.Mark, on, path str
 	return list
 }
 
-// canShow reports whether a node has what the page at a path is about: a slot's token, which most pages need active, or a key on it.
+// canShow reports whether a node has the subject of the page at path: a slot's token, which most pages need active, or a key on it.
 func canShow(s *cluster.State, node, path string) bool {
 	parts := strings.Split(path, "/")
 	if len(parts) < 4 || parts[1] != "slots" && parts[1] != "coverage" {

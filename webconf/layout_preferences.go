@@ -8,7 +8,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// Preferences are about a screen and not about an account, so the browser keeps them.
+// Preferences belong to a device rather than an account, so the browser stores them.
 const (
 	themeCookie = "__Host-keyferry-theme"
 	utcCookie   = "__Host-keyferry-utc"
@@ -32,7 +32,6 @@ func (c *call) remember(name, value string) {
 	c.SetCookie(cookie)
 }
 
-// theme is what this browser has chosen.
 func (c *call) theme() string {
 	if theme := c.cookie(themeCookie); theme == "light" || theme == "dark" {
 		return theme
@@ -42,17 +41,16 @@ func (c *call) theme() string {
 
 var zoneName = regexp.MustCompile(`^[A-Z][A-Za-z0-9_+-]{0,30}(/[A-Za-z0-9_+-]{1,30}){1,2}$`)
 
-// zone returns the browser's time zone. It is nil if the person prefers UTC, or this machine does not know the zone.
+// zone returns the browser's time zone. It is nil if the user prefers UTC, or this machine does not know the zone.
 func (c *call) zone() *time.Location {
 	name := c.cookie(zoneCookie)
 	if c.cookie(utcCookie) != "" || !zoneName.MatchString(name) {
 		return nil
 	}
-	zone, _ := time.LoadLocation(name) // times always name their zone, so UTC misleads nobody
+	zone, _ := time.LoadLocation(name) // times always name their zone, so falling back to UTC is safe
 	return zone
 }
 
-// setPreference changes the theme or the time zone.
 func setPreference(c *call) error {
 	f := c.readForm("theme")
 	switch theme, times := f.text("theme"), f.text("times"); {

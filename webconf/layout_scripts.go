@@ -9,15 +9,14 @@ import (
 // consoleScript adds live updates, copy buttons and "select all".
 const consoleScript = "console.js"
 
-// What a page may load. policy allows no script at all; scriptPolicy is for the pages that talk to an authenticator or read a key file,
-// and callPolicy for those with consoleScript. On none of them does anybody enter a code or the password of an account.
+// Content security policies. policy allows no script at all; scriptPolicy is for the pages that talk to an authenticator or read a key
+// file, and callPolicy for those with consoleScript. No page with a script has a field for a code or an account's password.
 const (
 	policy       = "default-src 'none'; style-src 'self'; img-src 'self'; font-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 	scriptPolicy = policy + "; script-src 'self'"
 	callPolicy   = scriptPolicy + "; connect-src 'self'"
 )
 
-// policyOf returns the content security policy of a page with these scripts.
 func policyOf(scripts []string) string {
 	switch {
 	case slices.Contains(scripts, consoleScript), slices.Contains(scripts, uploadScript):
@@ -28,8 +27,8 @@ func policyOf(scripts []string) string {
 	return policy
 }
 
-// chooseScripts gives a page its own script, and consoleScript unless it takes a secret. That is read from the drawn page,
-// so a new form cannot forget to declare it.
+// chooseScripts gives a page its own script, and consoleScript unless it takes a secret. That is read from the rendered page, so a new
+// form cannot forget to declare it.
 func (f *filled) chooseScripts() {
 	if f.Script != "" {
 		f.Scripts = []string{f.Script}
@@ -43,7 +42,7 @@ func (f *filled) chooseScripts() {
 	}
 }
 
-// takesSecret reports whether the page has a field for a password or a code. Text from people cannot match, because its quotes are escaped.
+// takesSecret reports whether the page has a field for a password or a code. User input cannot match, because its quotes are escaped.
 func (f *filled) takesSecret() bool {
 	html := string(f.Lead + f.Actions + f.Content)
 	return strings.Contains(html, `type="password"`) || strings.Contains(html, `name="code"`)

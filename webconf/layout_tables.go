@@ -8,7 +8,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// A tableHead is what the template "table" draws.
+// A tableHead is the data of the template "table".
 type tableHead struct {
 	LabelID  string // of the element that names the table
 	Headings []listing.Heading

@@ -19,13 +19,13 @@ type views struct {
 	set   *template.Template
 	pages []string
 	parse func() error  // fills set and pages, once
-	cores chan struct{} // pages are drawn by as many as there are cores, so that Raft does not stand in line behind 200 of them
+	cores chan struct{} // limits rendering to one page per core, so that Raft does not queue behind 200 pages
 }
 
 // blocks are the templates that each page may define for the layout. In the set they are named page/block.
 var blocks = []string{"head", "lead", "actions", "content"}
 
-// A filled page is what the layout draws: a page with its blocks already drawn.
+// A filled is a page whose blocks are rendered, ready for the layout.
 type filled struct {
 	page
 	Head, Lead, Actions, Content template.HTML
@@ -33,7 +33,7 @@ type filled struct {
 	Poll                         int // seconds between live updates; 0: none
 }
 
-// A document is a drawn page, with the scripts that it loads.
+// A document is a rendered page, with the scripts that it loads.
 type document struct {
 	html    []byte
 	scripts []string
@@ -44,7 +44,7 @@ func newViews(files *static) (*views, error) {
 	return v, v.parse()
 }
 
-// newLazyViews parses the templates when the first page is drawn. They take 4 MiB, and most nodes of a cluster never draw one.
+// newLazyViews parses the templates when the first page is rendered. They take 4 MiB, and most nodes of a cluster never render one.
 func newLazyViews(files *static) *views {
 	templates, funcs := assets.Templates(), functions(files)
 	v := &views{set: template.New("").Funcs(funcs).Option("missingkey=error"), cores: make(chan struct{}, runtime.GOMAXPROCS(0))}
@@ -90,7 +90,6 @@ func (v *views) add(page string, file *template.Template) error {
 	return nil
 }
 
-// drawPage writes a page as HTML.
 func (v *views) drawPage(p page) (document, error) {
 	v.cores <- struct{}{}
 	defer func() { <-v.cores }()
@@ -101,7 +100,6 @@ func (v *views) drawPage(p page) (document, error) {
 	return v.enclose(f)
 }
 
-// fill draws the blocks of a page.
 func (v *views) fill(p page) (filled, error) {
 	if err := v.parse(); err != nil {
 		return filled{}, err
@@ -124,7 +122,7 @@ func (v *views) fill(p page) (filled, error) {
 	return f, nil
 }
 
-// enclose draws the layout around the blocks.
+// enclose renders the layout around the blocks.
 func (v *views) enclose(f filled) (document, error) {
 	if err := v.parse(); err != nil {
 		return document{}, err

@@ -17,7 +17,7 @@ type modulesView struct {
 	Libraries []libraries.Library
 }
 
-// NewPath is the form that registers a module of a library.
+// NewPath returns the address of the form that registers a module of a library.
 func (modulesView) NewPath(l libraries.Library) string {
 	return "/hsm/new-module?" + url.Values{"library": {l.ID}}.Encode()
 }

@@ -40,12 +40,11 @@ type nodeApp struct {
 // Restartable reports whether Keyferry can restart the application.
 func (a nodeApp) Restartable() bool { return a.App.Restart.Kind != cluster.RestartNone }
 
-// Uptime is for how long the daemon has been running.
+// Uptime returns how long the daemon has been running.
 func (v nodeView) Uptime() string { return words.Span(v.Seen.Last.Sub(v.Started)) }
 
 var unknownMark = words.Mark{Tone: "mute", Icon: "unknown", Word: "Not known"}
 
-// member returns the node in the path.
 func (c *call) member() (cluster.Node, error) {
 	n, ok := c.m.State().Nodes[c.Param("node")]
 	if !ok {

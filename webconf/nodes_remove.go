@@ -14,8 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A departure is one way to take a node out of the cluster for good. All have the same page: it shows what the node holds, and asks
-// for its name.
+// A departure is one way to remove a node permanently. All share a page, which shows what the node holds and asks for its name.
 type departure struct {
 	name  string // of its form, and in its path
 	title string
@@ -26,24 +25,28 @@ type departure struct {
 }
 
 var (
-	// replacing does the first two steps in one: the broken node goes, and there is an invitation for its name.
-	replacing = &departure{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.", guide: guideReplacing, help: "set-up-a-cluster#replace-a-broken-node",
+	// replacing combines the first two steps: it removes the broken node, and creates an invitation for its name.
+	replacing = &departure{name: "replace", title: "Replace %s", ask: "To remove the node and invite its replacement, type its name: %s.",
+		guide: guideReplacing, help: "set-up-a-cluster#replace-a-broken-node",
 		act: func(c *call, node string, giveUp bool) error {
 			return c.showInvited(c.m.Replace(c.Request().Context(), c.actor, node, giveUp, api.ReplacementTime))
 		}}
-	removing = &departure{name: "remove", title: "Remove %s", ask: "To remove the node, type its name: %s.", guide: guideRemoving, help: "set-up-a-cluster#remove-a-node",
+	removing = &departure{name: "remove", title: "Remove %s", ask: "To remove the node, type its name: %s.",
+		guide: guideRemoving, help: "set-up-a-cluster#remove-a-node",
 		act: func(c *call, node string, giveUp bool) error {
 			if err := c.m.Remove(c.Request().Context(), c.actor, node, giveUp); err != nil {
 				return err
 			}
 			return c.done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", node))
 		}}
-	stealing = &departure{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.", guide: guideStolen, help: "stolen-node",
+	stealing = &departure{name: "stolen", title: "Declare %s stolen", ask: "To declare the node stolen, type its name: %s.",
+		guide: guideStolen, help: "stolen-node",
 		act: func(c *call, node string, _ bool) error {
 			if err := c.m.DeclareStolen(c.Request().Context(), c.actor, node); err != nil {
 				return err
 			}
-			return c.done("/cluster/stolen", fmt.Sprintf("%s has been removed from the cluster and can never join again. Now replace or revoke the keys that it held.", node))
+			return c.done("/cluster/stolen", fmt.Sprintf("%s has been removed from the cluster and can never join again. "+
+				"Now replace or revoke the keys that it held.", node))
 		}}
 )
 
@@ -51,7 +54,7 @@ func gonePath(departure, node string) string {
 	return "/cluster/" + departure + "/" + url.PathEscape(node)
 }
 
-// goneView is the page. What differs between departures is in its texts.
+// goneView is the page of a removal. The kinds of removal differ only in its texts.
 type goneView struct {
 	coverage.Theft
 	Mark  words.Mark // of the node, if it is a member
@@ -59,22 +62,22 @@ type goneView struct {
 	Form  string // its name
 	Path  string // of the form
 
-	Fallbacks []string // what brings back the keys that only the node has
+	Fallbacks []string // how to restore the keys that only this node has
 
 	About   string
-	Instead *alternative // the other departure
+	Instead *alternative // the other kind of removal
 	Still   string       // what may help before keys are lost that only the node has
 	Happens []string     // when the button is pressed
 	Button  string       // empty: not now, see Cannot
 	Cannot  string
-	GiveUp  bool // custodians share the code of one of its tokens, and somebody has to say that its keys are lost
+	GiveUp  bool // custodians share the code of one of its tokens, so the user must confirm that its keys are lost
 	Steps   []step
 }
 
 // An alternative is a link after "If …".
 type alternative struct{ If, Do, Path string }
 
-// A step is something that somebody has to do.
+// A step is an action that is left to the user.
 type step struct {
 	Do, Text   string
 	Done       bool
@@ -82,7 +85,6 @@ type step struct {
 	Manages    bool // the link is for those who manage nodes
 }
 
-// page shows what would happen.
 func (d *departure) page(c *call) error { return d.show(c, newForm(d.name, nil)) }
 
 func (d *departure) show(c *call, f *form) error {
@@ -106,7 +108,7 @@ func (d *departure) pageOf(s *situation.Situation, t coverage.Theft, f *form) pa
 	return page{Name: "gone", Title: v.Title, Nav: "/cluster", Guide: d.help, Form: f, Data: v}
 }
 
-// take wants the name typed: it cannot be taken back.
+// take removes the node. The user must type its name, because this cannot be undone.
 func (d *departure) take(c *call) error {
 	name := c.Param("node")
 	return c.typed(d.name, name, d.ask, d.show, func(f *form) error { return d.act(c, name, f.text("giveup") != "") })
@@ -134,30 +136,31 @@ func guideReplacing(s *situation.Situation, v *goneView) {
 	if v.Member && !v.Answers {
 		v.Button = "Remove node and create invitation"
 		v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
-		v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, even if it comes back.", "Its vote and its tokens in slots are removed from the cluster.",
+		v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, even if it comes back.",
+			"Its vote and its tokens in slots are removed from the cluster.",
 			"You get an invitation for a new machine under the same name, valid for one day."}
 	}
 	v.Steps = replacingSteps(s, v)
 }
 
-// replacementTime is how long after it has joined a machine is still shown as a replacement.
+// replacementTime is the period after joining in which a machine is shown as a replacement.
 const replacementTime = 7 * 24 * time.Hour
 
-// isReplacement reports whether a member has joined lately, after a node with its name was removed.
+// isReplacement reports whether a member has joined recently, after a node with its name was removed.
 func isReplacement(s *situation.Situation, name string) bool {
 	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e cluster.Entry) bool {
 		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == cluster.Done
 	})
 }
 
-// replacingSteps tells how far the replacement has come.
+// replacingSteps returns the steps of a replacement with their progress.
 func replacingSteps(s *situation.Situation, v *goneView) []step {
 	entered, invited := v.Member && v.Answers && isReplacement(s, v.Node), false
 	for _, i := range s.State.Invites {
 		invited = invited || !v.Member && i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires)
 	}
-	var missing []string                     // slots that it is to get
-	for label, slot := range s.State.Slots { // of a dead one, those that it had; nobody remembers them once it is removed
+	var missing []string                     // slots that it still needs
+	for label, slot := range s.State.Slots { // for a failed node, the slots that it had; they are forgotten once it is removed
 		if _, has := slot.Seats[v.Node]; has == (v.Member && !entered) && len(slot.Seats) > 0 {
 			missing = append(missing, label)
 		}
@@ -181,7 +184,8 @@ func replacingSteps(s *situation.Situation, v *goneView) []step {
 	case !invite.Done && v.Member:
 		invite.Text = "You get the invitation when you remove the node."
 	case !invite.Done:
-		invite.Text, invite.Link, invite.Path, invite.Manages = "Create an invitation for the same name.", "Add node", "/cluster/invitations?node="+url.QueryEscape(v.Node), true
+		invite.Text, invite.Link, invite.Path, invite.Manages = "Create an invitation for the same name.", "Add node",
+			"/cluster/invitations?node="+url.QueryEscape(v.Node), true
 	case !entered:
 		invite.Text = "There is an open invitation for this name."
 	}
@@ -191,8 +195,10 @@ func replacingSteps(s *situation.Situation, v *goneView) []step {
 	}
 	later := []step{
 		{Do: "Join the new machine to the cluster.", Done: entered,
-			Text: "Install Keyferry, write a configuration with the name " + v.Node + " and the same addresses, and open WebConf on the new machine. It asks for the values from the invitation."},
-		{Do: "Create its slots.", Done: entered && len(missing) == 0, Text: "Create each slot on it with the same label" + labels + ". For slots in shared mode, then set the custodians again."},
+			Text: "Install Keyferry, write a configuration with the name " + v.Node +
+				" and the same addresses, and open WebConf on the new machine. It asks for the values from the invitation."},
+		{Do: "Create its slots.", Done: entered && len(missing) == 0,
+			Text: "Create each slot on it with the same label" + labels + ". For slots in shared mode, then set the custodians again."},
 		{Do: "Copy the keys.", Done: entered && len(missing) == 0 && !gaps, Link: "Key synchronization", Path: "/sync",
 			Text: "Slots that are synchronized automatically need no action. For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
 		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage", Path: "/coverage?show=gaps"},
@@ -224,7 +230,8 @@ func guideStolen(s *situation.Situation, v *goneView) {
 	if n := v.Invites; n > 0 {
 		invites = fmt.Sprintf("%s %s withdrawn, because their codes may have been seen on %s.", words.Plural(n, "open invitation"), words.Are(n), v.Node)
 	}
-	v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, and people who are logged in on it cannot change anything.",
+	v.Happens = []string{v.Node + " is removed from the cluster. The other nodes refuse its connections, " +
+		"and people who are logged in on it cannot change anything.",
 		"No node accepts packages from it, and its receiver keys are removed.", packages, invites,
 		"All API tokens are revoked, because their secrets may have been seen on " + v.Node + ".",
 		"Its identity keys and tokens are blocked, whatever name they use.", "Codes of its tokens that custodians share can no longer be used.",

@@ -21,7 +21,6 @@ type notificationsView struct {
 	Tests []notify.TestResult
 }
 
-// mostNotices is how many the page lists: the newest.
 const mostNotices = 100
 
 func notificationsPageOf(o notify.Overview, tests []notify.TestResult) page {

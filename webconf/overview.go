@@ -45,7 +45,7 @@ func newOverviewView(v *situation.Situation, all []situation.Alert) overviewView
 	return o
 }
 
-// nextSteps end with the first key. From then on, missing backups are an alert.
+// nextSteps returns the setup steps up to the first key. From then on, missing backups are an alert.
 func nextSteps(v *situation.Situation, o overview.Overview) []nextStep {
 	if o.Keys > 0 || v.State.Unfinished() || !v.Current() {
 		return nil

@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// newPackageForm is where the receivers and keys of a package are chosen.
+// newPackageForm selects the receivers and keys of a package.
 type newPackageForm struct {
 	Slot      string
 	Text      string // which keys of the plan are shown: as in coverage
@@ -24,21 +24,21 @@ type newPackageForm struct {
 	Matches   int
 	Auto      bool           // keys of the slot are synchronized automatically
 	Problem   string         // why there is no plan
-	Stuck     int            // keys of the plan that cannot travel
-	Later     *coverage.Plan // certificates that came to keys after they had travelled; nil where none did
+	Stuck     int            // keys of the plan that cannot be copied
+	Later     *coverage.Plan // certificates that were added after their keys were copied; nil if there are none
 	Elsewhere []string       // other nodes that could create a package of the slot
 }
 
-// A plannedRow is a key that can be chosen, unless there is a reason why it cannot.
+// A plannedRow is a key that can be chosen, or the reason why it cannot.
 type plannedRow struct {
 	coverage.PlannedKey
 	Stays string
 }
 
-// All tells whether each key that matches is shown, so that the boxes say it all.
+// All reports whether all matching keys are shown, so that the checkboxes are the whole selection.
 func (v newPackageForm) All() bool { return len(v.Keys) == v.Matches }
 
-// Ready tells whether a package can be made now.
+// Ready reports whether a package can be created now.
 func (v newPackageForm) Ready() bool {
 	if v.Plan == nil || v.Stuck == len(v.Plan.Keys) {
 		return false
@@ -68,12 +68,12 @@ func newPackagePage(v newPackageForm, f *form) page {
 	return page{Name: "newpackage", Title: "Create a package of slot " + v.Slot, Nav: "/sync", Form: f, Data: v}
 }
 
-// plan looks what the other nodes lack, or says why it cannot. A key that an application made a moment ago counts.
+// plan returns what the other nodes lack, or why that is unknown. It includes keys that an application has just created.
 func (c *call) plan(slot string) (*coverage.Plan, string) {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), lookTime)
 	defer cancel()
 	err := c.m.Keys.Look(ctx, slot)
-	if err == nil || httperr.Classify(err).Status >= 500 { // without the cluster there still is the plan as it was
+	if err == nil || httperr.Classify(err).Status >= 500 { // without the cluster, the previous plan is still available
 		var p coverage.Plan
 		if p, err = c.m.Sync.Plan(slot, nil); err == nil {
 			return &p, ""
@@ -82,7 +82,7 @@ func (c *call) plan(slot string) (*coverage.Plan, string) {
 	return nil, words.Sentence(c.settle(err).Message)
 }
 
-// take fills in a plan, and of its keys those that match a text.
+// take sets the plan, and those of its keys that match text.
 func (v *newPackageForm) take(p coverage.Plan, text string) {
 	v.Plan, v.Text = &p, text
 	for _, k := range p.Keys {
@@ -98,17 +98,17 @@ func (v *newPackageForm) take(p coverage.Plan, text string) {
 	}
 }
 
-// LaterKeys are the first of the keys whose certificates came later.
+// LaterKeys returns the first keys whose certificates were added later.
 func (v newPackageForm) LaterKeys() []coverage.PlannedKey {
 	return v.Later.Keys[:min(len(v.Later.Keys), plannedRows)]
 }
 
-// LaterReady tells whether a node that lacks certificates can receive them now.
+// LaterReady reports whether a node that lacks certificates can receive them now.
 func (v newPackageForm) LaterReady() bool {
 	return slices.ContainsFunc(v.Later.Keys, func(k coverage.PlannedKey) bool { return v.Later.Stays(k) == "" })
 }
 
-// makeCertificatePackage begins the job that makes a package with certificates that came later, for all who lack them.
+// makeCertificatePackage starts the job that packages later certificates for all nodes that lack them.
 func makeCertificatePackage(c *call) error {
 	f := c.readForm("certificates")
 	job, err := c.m.Sync.BuildCertificates(c.Request().Context(), c.actor, f.Value("slot"), nil)
@@ -118,7 +118,6 @@ func makeCertificatePackage(c *call) error {
 	return c.again(f, "slot", err, func(c *call, f *form) error { return showNewPackage(c, f.Value("slot"), "", f) })
 }
 
-// makePackage begins the job that makes a package.
 func makePackage(c *call) error {
 	f := c.readForm("make")
 	slot, text := f.Value("slot"), f.text("text")
@@ -147,7 +146,7 @@ func makePackage(c *call) error {
 	return showNewPackage(c, slot, text, f)
 }
 
-// packageBegun leads to the file if the form asks for it and the job ends soon, and otherwise to the job's progress.
+// packageBegun redirects to the file if the form asks for it and the job ends soon, and otherwise to the job's progress.
 func (c *call) packageBegun(f *form, id string) error {
 	if f.text("download") != "" {
 		if j, err := c.job(id, briefJob); err == nil && j.State == acts.JobDone {
@@ -157,7 +156,7 @@ func (c *call) packageBegun(f *form, id string) error {
 	return c.redirect(paths.Job(id))
 }
 
-// matching are the keys that match a text and can travel: none for all of them.
+// matching returns the keys that match text and can be copied. An empty result means all keys.
 func (c *call) matching(slot, text string) (keys []string, err error) {
 	if text == "" {
 		return nil, nil

@@ -12,7 +12,6 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// checklistRoutes is the page that finishes the restore of a cluster.
 func checklistRoutes() []route {
 	return []route{
 		{get, paths.Checklist, cluster.MayView, checklistPage, none},
@@ -20,7 +19,7 @@ func checklistRoutes() []route {
 	}
 }
 
-// landing is where a person goes after logging in: to the checklist of an unfinished restore, unless they asked for a page.
+// landing returns the page after a login: the checklist of an unfinished restore, unless the user asked for a page.
 func (c *call) landing(next string) string {
 	if next = localPath(next); next == "/" && c.m.State().Unfinished() {
 		return paths.Checklist
@@ -46,7 +45,6 @@ type taskRow struct {
 	Path, Action string // of the page where it is done
 }
 
-// mostTasks is how many tasks of one item the page lists.
 const mostTasks = 100
 
 func newChecklistView(v *situation.Situation, l checklist.List, owner string) checklistView {
@@ -106,7 +104,7 @@ func checklistPageOf(v checklistView, f *form) page {
 	return page{Name: "checklist", Title: "Finish the restore", Nav: "/backups", Guide: "after-a-restore", Live: true, Form: f, Data: v}
 }
 
-// dismissItem takes the form of one item. Each form has the name of its item.
+// dismissItem handles the form of one item. Each form has the name of its item.
 func dismissItem(c *call) error {
 	f := c.readForm("dismiss")
 	d := checklist.Dismissal{Item: f.text("item"), Reason: f.text("reason")}

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/restore"
 )
 
-// listTime is how long a page waits for the destinations.
+// listTime limits how long a page waits for the destinations.
 const listTime = 3 * time.Second
 
 // A backupChoice is the part of a form that names a backup: one that this node can read, or else a file.
@@ -22,7 +22,7 @@ type backupChoice struct {
 	Path     string           // of the form
 	Stored   []choice         // the best first
 	Unlisted []backups.Stored // destinations that cannot be listed
-	Upload   bool             // the person has asked for the field that takes a file
+	Upload   bool             // the user has asked for the upload field
 }
 
 // offerBackups lists the backups that best chooses.
@@ -57,7 +57,6 @@ func (b backupChoice) blamed(err error) string {
 	return "stored"
 }
 
-// mostStored is how many backups a page offers.
 const mostStored = 30
 
 // bestForKeys chooses the backups from which keys can be restored, the most promising first. The newest is not always the best:

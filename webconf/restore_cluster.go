@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/restore"
 )
 
-// restoreRoutes is how a new node goes on with a backup of a lost cluster.
+// restoreRoutes returns the routes with which a new node restores a lost cluster.
 func restoreRoutes() []route {
 	return []route{
 		{get, "/restore", started, restorePage, none},
@@ -45,7 +45,7 @@ func restorePageOf(v restoreView, f *form) page {
 	return page{Name: "restore", Title: "Restore a lost cluster", Crumbs: startCrumbs(), Form: f, Data: v}
 }
 
-// bringBackup takes in the file. It goes from the network to disk and is checked there.
+// bringBackup streams the uploaded file to disk, and checks it there.
 func bringBackup(c *call) error {
 	c.patience(uploadTime)
 	part, err := filePart(c.Request())
@@ -71,11 +71,11 @@ func unlockBackup(c *call) error {
 }
 
 const (
-	spareRestorers = 2  // fields for people besides those who are needed
+	spareRestorers = 2  // fields for accounts beyond the required ones
 	mostRestorers  = 50 // four roles can approve, and a policy asks for at most ten people
 )
 
-// Rows numbers the fields for the people who have to take part, and More those for others.
+// Rows numbers the fields for the required accounts, and More those for others.
 func (v restoreView) Rows() []int { return numbers(1, v.needed()) }
 func (v restoreView) More() []int { return numbers(v.needed()+1, v.needed()+spareRestorers) }
 

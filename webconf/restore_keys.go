@@ -15,7 +15,7 @@ import (
 
 const restorePath = "/backups/keys"
 
-// A openedView is the page on which keys are restored: before a backup was opened, or with what is in it.
+// An openedView is the page on which keys are restored, before or after a backup is opened.
 type openedView struct {
 	Open      *restore.Opened
 	Prompt    *cardPrompt     // while it waits for smart cards
@@ -45,7 +45,6 @@ func newOpenedView(r restore.Opened) openedView {
 
 func restoreKeysPage(c *call) error { return showRestoreKeys(c, c.beforeOpening(), nil) }
 
-// beforeOpening is the page before a backup is open.
 func (c *call) beforeOpening() openedView {
 	best := func(list []backups.Stored, most int) []backups.Stored { return bestForKeys(c.m.State(), list, most) }
 	v := openedView{Choice: c.offerBackups(restorePath, best)}
@@ -59,7 +58,7 @@ func showRestoreKeys(c *call, v openedView, f *form) error {
 	return c.show(page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: restorePath, Form: f, Data: v}.awaiting(v.Prompt))
 }
 
-// openBackupKeys takes a backup and the recovery code from a form, and leads to what is in it.
+// openBackupKeys reads a backup and the recovery code from a form, and redirects to the contents of the backup.
 func openBackupKeys(c *call) error {
 	r, err := httpserve.OpenBackup(c, c.m, c.actor)
 	if err == nil {
@@ -93,7 +92,6 @@ func showOpenedBackup(c *call, f *form) error {
 	return showRestoreKeys(c, v, f)
 }
 
-// restoreBackupKeys restores the keys that were ticked.
 func restoreBackupKeys(c *call) error {
 	f := c.readForm("restore")
 	if len(f.Values["key"]) == 0 {
@@ -101,7 +99,8 @@ func restoreBackupKeys(c *call) error {
 		return showOpenedBackup(c, f)
 	}
 	c.patience(uploadTime)
-	jobs, err := c.m.Restores.Restore(c.Request().Context(), c.actor, restore.Choice{ID: c.Param("id"), Keys: f.Values["key"], Destroyed: f.text("destroyed") != "", Foreign: f.text("other_cluster") != ""})
+	jobs, err := c.m.Restores.Restore(c.Request().Context(), c.actor, restore.Choice{ID: c.Param("id"), Keys: f.Values["key"],
+		Destroyed: f.text("destroyed") != "", Foreign: f.text("other_cluster") != ""})
 	switch {
 	case err == nil && len(jobs) == 1:
 		return c.redirect(paths.Job(jobs[0].ID))

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// tasks are what people search for that is not the name of a page in the menu.
+// tasks lists the actions that users search for and that are not pages in the menu.
 var tasks = []struct {
 	text, path, words string
 	needs             cluster.Permission

@@ -41,7 +41,7 @@ func (s *Server) fingerprintFor(serverName string) (string, error) {
 	return m.Fingerprint()
 }
 
-// fingerprintAtURL is fingerprintFor a browser that opens the configured URL.
+// fingerprintAtURL returns the fingerprint that a browser gets at the configured URL.
 func (s *Server) fingerprintAtURL() (string, error) {
 	u, err := url.Parse(s.node.WebURL())
 	if err != nil {

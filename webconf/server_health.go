@@ -52,7 +52,7 @@ func ready(c *call) error {
 	return c.String(http.StatusOK, "ready\n")
 }
 
-// demands are what a load balancer requires of a node besides membership.
+// demands holds the conditions that a load balancer requires of a node besides membership.
 type demands struct {
 	slots    []string
 	majority bool
@@ -77,7 +77,7 @@ func readDemands(query string) (d demands, ok bool) {
 	return d, true
 }
 
-// vitals are the facts that readiness is derived from. The zero value is a new node.
+// vitals holds the facts from which readiness is derived. The zero value is a new node.
 type vitals struct {
 	sealed, member, removed, joined, majority bool
 

@@ -17,12 +17,12 @@ func (s *Server) trusted() proxies.Trusted {
 	return nil
 }
 
-// client returns who has sent a request, and whether a trusted proxy says so.
+// client returns the client's address, and whether it comes from a trusted proxy.
 func (s *Server) client(r *http.Request) (_ netip.Addr, forwarded bool) {
 	return s.trusted().Client(r.RemoteAddr, r.Header.Values("X-Forwarded-For"))
 }
 
-// clientAddress is what RealIP returns. It is empty on the Unix socket.
+// clientAddress returns the value for RealIP. It is empty on the Unix socket.
 func (s *Server) clientAddress(r *http.Request) string {
 	if a, _ := s.client(r); a.IsValid() {
 		return a.String()
@@ -30,7 +30,7 @@ func (s *Server) clientAddress(r *http.Request) string {
 	return ""
 }
 
-// forwarded reports whether a trusted proxy has sent the request for somebody else.
+// forwarded reports whether a trusted proxy has sent the request on behalf of a client.
 func (c *call) forwarded() bool {
 	_, forwarded := c.srv.client(c.Request())
 	return forwarded

@@ -14,16 +14,14 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// signingPath is the page of the programs that request signatures.
 const signingPath = "/signing-clients"
 
-// clientKeys is what pages need of signing.Signing.
+// clientKeys is the part of signing.Signing that pages use.
 type clientKeys interface {
 	Keys(slot string) []signing.Key
 	Warnings(cluster.SigningClient) []string
 }
 
-// A clientView is one signing client.
 type clientView struct {
 	signing.Standing
 	Sum       cluster.Signed // of all nodes
@@ -73,7 +71,7 @@ var clientStateWords = map[signing.ClientState]string{
 	signing.CertificateExpired: "Certificate expired", signing.NoContact: "No contact", signing.PartContact: "Misses a node",
 }
 
-// Mark is whether the client may use keys. It does not say whether its slot is active.
+// Mark shows whether the client may use keys. It does not consider whether its slot is active.
 func (v clientView) Mark() words.Mark {
 	warn := func(word string) words.Mark { return words.Mark{Tone: "warn", Icon: "warn", Word: word} }
 	switch {
@@ -101,7 +99,8 @@ func (v clientView) Advice() string {
 	case signing.NoContact:
 		return fmt.Sprintf("No node has heard from %s recently. Check that the service keyferry-client runs there.", v.Machine.Name)
 	case signing.PartContact:
-		return fmt.Sprintf("Not every node of the slot has heard from %s recently, so the program may not be able to fail over. Check that those nodes run, and that the machine reaches their console port.", v.Machine.Name)
+		return fmt.Sprintf("Not every node of the slot has heard from %s recently, so the program may not be able to fail over. "+
+			"Check that those nodes run, and that the machine reaches their console port.", v.Machine.Name)
 	}
 	return ""
 }
@@ -113,7 +112,8 @@ var clientColumns = []listing.Column[cluster.SigningClient]{
 	{Title: "Keys", Class: "extra"},
 	{Title: "Valid until", Class: "extra", Key: "until", Compare: func(a, b cluster.SigningClient) int { return a.Until.Compare(b.Until) }},
 	{Title: "Last use", Key: "used", Class: "extra", Compare: func(a, b cluster.SigningClient) int { return a.Contact().Used.Compare(b.Contact().Used) }},
-	{Title: "Signatures", Class: "num extra", Key: "signatures", Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Total().Count, b.Total().Count) }},
+	{Title: "Signatures", Class: "num extra", Key: "signatures",
+		Compare: func(a, b cluster.SigningClient) int { return cmp.Compare(a.Total().Count, b.Total().Count) }},
 }
 
 func clientsPageOf(r listing.Request, s *cluster.State, clients []cluster.SigningClient, keys clientKeys, now time.Time) page {
@@ -153,7 +153,7 @@ func signingClientPage(c *call) error {
 
 func (c *call) signURL() string { return c.m.Node().WebURL() + api.Prefix + api.Sign.Path }
 
-// managedClient returns the client in the path, if the person has a role for its slot.
+// managedClient returns the client in the path, if the user has a role for its slot.
 func (c *call) managedClient() (cluster.SigningClient, error) {
 	client, err := c.m.Signing.Client(c.Param("name"))
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 const pkcs11Guide = "pkcs11-clients"
 
-// clientCodePage shows the enrollment code of a PKCS#11 client. err is nil, or says whose approval it waits for.
+// clientCodePage shows the enrollment code of a PKCS#11 client. err is nil, or names the approval that is pending.
 func clientCodePage(made signing.Added, warnings []string, err error) page {
 	from, next := "", crumb{"Show client", paths.SigningClient(made.Name)}
 	if err != nil {
@@ -48,7 +48,8 @@ func showNewCode(c *call, f *form) error {
 		effect = fmt.Sprintf("The machine %s keeps its access until the code is used. If it was stolen, revoke the client instead.", client.Machine.Name)
 	}
 	path := paths.SigningClient(client.Name)
-	return c.show(dialog{Title: "New enrollment code for " + client.Name, Nav: signingPath, Crumbs: []crumb{{client.Name, path}}, Back: path, Guide: pkcs11Guide + "#enroll-again",
+	return c.show(dialog{Title: "New enrollment code for " + client.Name, Nav: signingPath, Crumbs: []crumb{{client.Name, path}}, Back: path,
+		Guide:  pkcs11Guide + "#enroll-again",
 		Text:   []string{"The machine that enrolls with the code gets the keys and rights of this client, and a new PIN.", effect},
 		Action: path + "/code", Button: "Create code"}.page(f))
 }

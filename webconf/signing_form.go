@@ -18,13 +18,12 @@ import (
 // A clientFormView is the form that adds or changes a signing client.
 type clientFormView struct {
 	Client *cluster.SigningClient // nil: a new one
-	Slots  []clientSlot           // that the person manages
+	Slots  []clientSlot           // that the user manages
 	Kinds  []choice
 	Rights []rightChoice
 	More   bool // keys can be typed, because a slot has more than are offered
 }
 
-// A rightChoice is a right that can be selected.
 type rightChoice struct {
 	choice
 	Module bool // only for PKCS#11 clients
@@ -103,7 +102,6 @@ func newClientPage(c *call) error {
 	return showClientForm(c, nil, newForm("client", map[string]string{"slot": c.QueryParam("slot"), "kind": byModule, "rights": cluster.RightSign, "days": "365"}))
 }
 
-// clientValues fills the form with what a client is.
 func clientValues(c cluster.SigningClient) *form {
 	f := newForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": versionText(c.Version)})
 	f.Values["uses"], f.Values["keys-"+c.Slot], f.Values["rights"] = c.Uses, c.Keys, c.Granted()
@@ -181,7 +179,8 @@ func addSigningClient(c *call) error {
 }
 
 func clientTokenPage(made signing.Added, url string, warnings []string, err error) page {
-	v := secretView{Text: "Copy the token to the program now. It is not stored.", Facts: []secretFact{{"Access token", made.Token, "code"}, {"Address", url, "copy"}},
+	v := secretView{Text: "Copy the token to the program now. It is not stored.",
+		Facts: []secretFact{{"Access token", made.Token, "code"}, {"Address", url, "copy"}},
 		Links: []crumb{{"Back to signing clients", signingPath}}}
 	for _, w := range warnings {
 		v.Notes = append(v.Notes, words.Sentence(w)+" You can edit the client and keep this token.")
@@ -202,7 +201,8 @@ func changeSigningClient(c *call) error {
 	show := func(c *call, f *form) error { return showClientForm(c, &client, f) }
 	n := readClient(f)
 	if f.ok() && len(client.Keys) > 0 && len(n.Keys) == 0 && f.text("all_keys") == "" {
-		f.fail("all_keys", "Without a selected key, the client may use all keys of the slot with these purposes. Select keys, or confirm this. To end its access, revoke it.")
+		f.fail("all_keys", "Without a selected key, the client may use all keys of the slot with these purposes. "+
+			"Select keys, or confirm this. To end its access, revoke it.")
 	}
 	if !f.ok() {
 		return show(c, f)

@@ -21,7 +21,7 @@ type slotAction struct {
 	offer                  func(situation.Token, situation.Tokens) nodeOffer // nil if it acts on the slot as a whole
 }
 
-// slotActions are these pages, by the name of their form, which is also the end of their path.
+// slotActions holds these pages, by the name of their form, which is also the end of their path.
 var slotActions = map[string]slotAction{
 	"mode":       {"Authentication mode", "slotmode", "slots-and-codes#change-the-code-or-the-mode", offerMode},
 	"activate":   {"Activate slot", "slotcodes", "slots-and-codes#activate-a-slot", offerActivate},
@@ -73,7 +73,6 @@ func newSlotActionView(s *situation.Situation, label, action string, here bool, 
 	return v, nil
 }
 
-// offer is what the form says about a node.
 func (v slotActionView) offer(node string) nodeOffer {
 	t := v.Tokens.On(node)
 	if t == nil {
@@ -122,7 +121,7 @@ func showSlotAction(action string) func(*call, *form) error {
 	}
 }
 
-// selected returns the nodes on which the form acts as it is.
+// selected returns the nodes on which the form acts with its current selection.
 func (v slotActionView) selected() []string {
 	if len(v.Nodes.Nodes) == 0 {
 		return v.Targets.Nodes()
@@ -139,7 +138,7 @@ func (v slotActionView) selected() []string {
 // Named says how the code begins, as far as this node knows: the HSMs of a slot are mostly alike.
 func (v slotActionView) Named() string { return namedSlot(v.s, v.Label) }
 
-// MinCode is the length of the shortest code that all targets accept.
+// MinCode returns the length of the shortest code that all targets accept.
 func (v slotActionView) MinCode() int {
 	n := node.MinCode
 	for _, t := range v.Targets {
@@ -148,7 +147,7 @@ func (v slotActionView) MinCode() int {
 	return n
 }
 
-// A codeChange is what else happens when some tokens get new codes.
+// A codeChange lists the side effects of new codes on some tokens.
 type codeChange struct {
 	Apps   []string // with the nodes on which they use the slot
 	Shared []string // for each token that several nodes see, these nodes
@@ -189,7 +188,7 @@ func isCode(err error) bool {
 	return errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || errors.Is(err, hsm.CodeLength) || errors.Is(err, hsm.CodeForm)
 }
 
-// A slotForm is how a form about a slot is read, and shown again.
+// A slotForm describes how a form about a slot is read and shown again.
 type slotForm struct {
 	name   string
 	secret []string
@@ -218,7 +217,7 @@ func (s slotForm) run(c *call, act func(ctx context.Context, label string, f *fo
 	return showSlotAction(s.name)(c, f)
 }
 
-// oldOrNew blames the field of the current code for what the token said about it.
+// oldOrNew returns the field for an error: that of the current code if the token has refused it.
 func oldOrNew(f *form, err error) string {
 	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || f.text("mode") != cluster.Manual {
 		return "old"

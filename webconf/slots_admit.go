@@ -10,8 +10,6 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// Tokens that wait to take part in a slot.
-
 func admitSlot(c *call) error {
 	return slotForm{name: "admit", show: showSlot}.run(c, func(ctx context.Context, label string, f *form) (string, error) {
 		name := f.text("node")
@@ -20,14 +18,15 @@ func admitSlot(c *call) error {
 	})
 }
 
-// guestWords say why a token waits.
+// guestWords explains why a token waits for admission.
 func guestWords(g slots.Guest) string {
 	code := "people enter its code there"
 	if g.Mode == cluster.Generated {
 		code = g.Node + " activates it without people"
 	}
 	if g.Custodians {
-		return fmt.Sprintf("%s created it. It joins the slot automatically once the custodians have taken part. Admit it only to use it without them.", words.ByWord(g.By))
+		return fmt.Sprintf("%s created it. It joins the slot automatically once the custodians have taken part. "+
+			"Admit it only to use it without them.", words.ByWord(g.By))
 	}
 	if g.Lost.Mode != "" {
 		return fmt.Sprintf("%s created it, and %s; its security level is %s. %s", words.ByWord(g.By), code, levelNumber(g.Level), lostWords(g.Lost))
@@ -38,7 +37,7 @@ func guestWords(g slots.Guest) string {
 	return fmt.Sprintf("%s created it, and %s; on %s, people guard the code.", words.ByWord(g.By), code, words.And(g.Guards))
 }
 
-// lostWords say how the token was guarded that a new one replaces after a restore.
+// lostWords describes the guards of the lost token that a new one replaces after a restore.
 func lostWords(v cluster.Vacancy) string {
 	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeOf(v.Mode, cluster.CodeFacts{Kept: v.Kept}))
 	if v.Level > cluster.LevelSoftware {

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 )
 
-// A codeInput is the field of a code that exists already. Where the HSM names a user or a key in it, that has a field of its own.
+// A codeInput is the field of an existing code. Where the HSM names a user or a key in it, that has a field of its own.
 type codeInput struct {
 	Named string // hsm.Maker.Named
 	Name  input
@@ -16,7 +16,7 @@ type codeInput struct {
 }
 
 const (
-	namePrefix  = "name-"  // begins the field of the name, before that of the code
+	namePrefix  = "name-"  // prefix of the field for the name, followed by the name of the code's field
 	namedPrefix = "named-" // likewise, and says how the two belong together
 )
 
@@ -27,7 +27,8 @@ func newCodeInput(named string, f *form, formName, field, label string, options 
 			of = " for " + slot
 		}
 		c.Named, label = named, "Password"+of
-		if c.Name, err = newInput(f, formName, namePrefix+field, name.Label+of, "hint", name.Hint, "optional", slices.Contains(options, any("optional")), "mark", false); err != nil {
+		if c.Name, err = newInput(f, formName, namePrefix+field, name.Label+of, "hint", name.Hint,
+			"optional", slices.Contains(options, any("optional")), "mark", false); err != nil {
 			return c, err
 		}
 	}
@@ -35,7 +36,7 @@ func newCodeInput(named string, f *form, formName, field, label string, options 
 	return c, err
 }
 
-// fullCode is a code that was entered in such a field.
+// fullCode returns the code in a codeInput, including its name.
 func (f *form) fullCode(field string) []byte {
 	named := f.text(namedPrefix + field)
 	if _, known := hsm.CodeNames[named]; !known || f.secret(field) == "" {

@@ -15,35 +15,34 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// The form by which a slot is created: with a new token, or with one that is there already.
-
 type slotFormView struct {
 	Nodes   nodeChoice
 	Modules []choice            // empty if there is nothing to choose
-	Serial  string              // of a token that is there already
-	Module  string              // where that is
+	Serial  string              // of an existing token
+	Module  string              // the module of that token
 	Guards  situation.SomeNodes // on which people have the code of a slot with this label
 	Shared  bool                // custodians share its code on one of them
-	Travels string              // how its keys travel, where the slot is there already
-	Return  slots.Return        // what comes back on this node
+	Travels string              // how its keys are synchronized, if the slot exists already
+	Return  slots.Return        // what is reinstated on this node
 	Covered bool                // automatic synchronization needs approval
 	Lost    []cluster.Vacancy   // tokens whose places are free after a restore
 
 	// Of a token that is taken over.
 	Apps  []string // that use the slot here
 	GoTo  []string // nodes to which its keys would go at once
-	Seen  int      // keys that it shows to everybody; it may have more
+	Seen  int      // keys that it shows without a login; it may have more
 	Fixed bool     // only the HSM's own tools can change its code
 	Named string   // hsm.Maker.Named
 	Form  string   // what codes of this HSM look like, where that is special
 }
 
 func newSlotPage(c *call) error {
-	f := newForm("slot", map[string]string{"label": c.QueryParam("label"), "module": c.QueryParam("module"), "serial": c.QueryParam("serial"), "mode": c.QueryParam("mode")})
+	f := newForm("slot", map[string]string{"label": c.QueryParam("label"), "module": c.QueryParam("module"),
+		"serial": c.QueryParam("serial"), "mode": c.QueryParam("mode")})
 	if run, ok := c.resumed(); ok { // what the form asks depends on the label
 		f.Values.Set("label", run.Values.Get("label"))
 	}
-	if c.m.Slots.KeepsCode(f.text("label"), f.text("serial")) { // nobody can enter it
+	if c.m.Slots.KeepsCode(f.text("label"), f.text("serial")) { // no user knows that code
 		f.Values.Del("serial")
 	}
 	return showNewSlot(c, f)
@@ -77,14 +76,16 @@ func offerNewSlot(s *situation.Situation, label, node string) nodeOffer {
 	return nodeOffer{Selected: true} // also if it is offline, so that the results show what is left to do
 }
 
-// newSlotFormView proposes the mode that the other nodes have, where the slot is there already. The code and the keys of a
-// token that is taken stay as they are, unless somebody chooses otherwise. A token that comes back gets the mode that it had.
+// newSlotFormView proposes the mode that the other nodes have, if the slot exists. An adopted token keeps its code and keys unless the
+// user chooses otherwise. A returning token gets its former mode.
 func newSlotFormView(s *situation.Situation, f *form, nodes nodeChoice, modules []string, back slots.Return) slotFormView {
 	label, taken := f.text("label"), f.text("serial") != ""
 	slot, there := s.State.Slots[label]
 	tokens := s.Tokens(label)
-	v := slotFormView{Nodes: nodes, Serial: f.text("serial"), Module: cmp.Or(f.text("module"), back.Module), Apps: slots.AppsOf(s.State, label, s.Node), Return: back,
-		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(), Shared: len(tokens.In(cluster.Shared)) > 0, Covered: s.State.GuardsTravel()}
+	v := slotFormView{Nodes: nodes, Serial: f.text("serial"), Module: cmp.Or(f.text("module"), back.Module),
+		Apps: slots.AppsOf(s.State, label, s.Node), Return: back,
+		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(),
+		Shared: len(tokens.In(cluster.Shared)) > 0, Covered: s.State.GuardsTravel()}
 	proposer := s.Node
 	for _, name := range s.Names() {
 		lost, vacant := slot.Vacancy(name)
@@ -146,7 +147,7 @@ func moduleChoices(s *situation.Situation, here []string, several bool, chosen s
 	return list
 }
 
-// ModeChoices are the modes of a new token, or of one that is taken over.
+// ModeChoices returns the modes of a new token, or of one that is taken over.
 func (v slotFormView) ModeChoices(f *form) []modeChoice {
 	list := []modeChoice{{Mode: cluster.Generated}, {Mode: cluster.Manual}}
 	if v.Serial != "" {
@@ -162,7 +163,7 @@ func (v slotFormView) ModeChoices(f *form) []modeChoice {
 	return list
 }
 
-// LostNotes say how the lost tokens were guarded, and what follows from that.
+// LostNotes returns notes on how the lost tokens were guarded, and what follows from that.
 func (v slotFormView) LostNotes() (notes []string) {
 	advice := "Another mode needs a security officer."
 	for _, lost := range v.Lost {
@@ -185,7 +186,8 @@ func (v slotFormView) WasGuarded() bool { return slices.ContainsFunc(v.Lost, clu
 
 func newSlot(c *call) error {
 	f := c.readForm("slot", "code", "again", "present")
-	n := slots.NewSlot{Label: f.text("label"), Module: f.text("module"), Mode: f.text("mode"), Serial: f.text("serial"), Code: f.fullCode("present"), Sync: f.text("sync"),
+	n := slots.NewSlot{Label: f.text("label"), Module: f.text("module"), Mode: f.text("mode"), Serial: f.text("serial"),
+		Code: f.fullCode("present"), Sync: f.text("sync"),
 		ReplaceCode: f.text("replace_code") != "", OpenAlone: f.text("open_alone") != "", SendKeys: f.text("send_keys") != ""}
 	switch back := c.m.Slots.Return(c.Request().Context(), n); {
 	case back.Sync != nil: // the form offered a choice only if it did not know the label yet
@@ -212,7 +214,7 @@ func newSlot(c *call) error {
 	return c.done(paths.Slot(n.Label), newSlotNote(c, n))
 }
 
-// newSlotNote says what has become of a new slot, and what to do next.
+// newSlotNote describes the result of creating a slot, and the next step.
 func newSlotNote(c *call, n slots.NewSlot) string {
 	note := fmt.Sprintf("Slot %s is ready on %s.", n.Label, c.m.Name())
 	if resumed := slots.Resumed(c.m.State(), n.Label, c.m.Name()); resumed != "" {
@@ -232,7 +234,7 @@ func newSlotNote(c *call, n slots.NewSlot) string {
 	return note
 }
 
-// unconfirmed says beside each box what it is there for, where an error is that it was not ticked.
+// unconfirmed adds an error to each confirmation checkbox that err requires, and reports whether there was one.
 func (f *form) unconfirmed(err error) bool {
 	u, ok := errors.AsType[*acts.Unconfirmed](err)
 	if !ok {
@@ -244,7 +246,7 @@ func (f *form) unconfirmed(err error) bool {
 	return true
 }
 
-// newSlotField is which field an error of Create is about; empty where it is about the module.
+// newSlotField returns the field that an error of Create is about, or "" if it is about the module.
 func newSlotField(n slots.NewSlot, err error) string {
 	switch {
 	case n.Serial != "" && (isCode(err) || len(n.Code) == 0):

@@ -18,7 +18,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// slotFacts are what all pages of a slot have.
+// slotFacts holds the data that all pages of a slot share.
 type slotFacts struct {
 	slotRow
 	Slot cluster.Slot // zero before the cluster knows it
@@ -41,16 +41,16 @@ func newSlotFacts(s *situation.Situation, label string) (slotFacts, error) {
 	return v, nil
 }
 
-// Here is the token of this node, or nil.
+// Here returns the token of this node, or nil.
 func (v slotFacts) Here() *situation.Token { return v.Tokens.On(v.s.Node) }
 
-// Path is the page of the slot.
+// Path returns the address of the slot's page.
 func (v slotFacts) Path() string { return paths.Slot(v.Label) }
 
-// TokenPath is the page of a node's token.
+// TokenPath returns the address of the page of a node's token.
 func (v slotFacts) TokenPath(node string) string { return v.s.PageOn(node, paths.SlotToken(v.Label)) }
 
-// Seat is what the cluster has decided about a node's token.
+// Seat returns the cluster's record of a node's token.
 func (v slotFacts) Seat(node string) cluster.Seat { return v.Slot.Seats[node] }
 
 // Protection says what protects the codes that a node stores.
@@ -61,7 +61,7 @@ func (v slotFacts) Protection(node string) string {
 // AppsOn returns the applications that use the slot on a node.
 func (v slotFacts) AppsOn(node string) []string { return slots.AppsOf(v.s.State, v.Label, node) }
 
-// RotationDue is when a node replaces its code automatically; zero: never.
+// RotationDue returns when a node next replaces its code automatically, or zero for never.
 func (v slotFacts) RotationDue(t situation.Token) time.Time {
 	if len(t.Same.Items()) > 0 {
 		return time.Time{}
@@ -162,7 +162,7 @@ func newSlotView(s *situation.Situation, label string, r listing.Request) (slotV
 	return v, nil
 }
 
-// KeysPath is the page of the slot on a node where keys can be created, this one if possible. It is empty if there is none.
+// KeysPath returns the page of the slot on a node where keys can be created, this one if possible. It is empty if there is none.
 func (v slotView) KeysPath() string {
 	active := v.Tokens.Where(situation.Token.Active)
 	switch {
@@ -182,7 +182,7 @@ type slotTokenView struct {
 	Test    slotTest
 }
 
-// Split is the one from which a shared token has its code.
+// Split returns the split from which a shared token has its code.
 func (v slotTokenView) Split() cluster.Split {
 	p, _ := v.Slot.Generation(v.Seat(v.Token.Node).Generation)
 	return p
@@ -191,10 +191,10 @@ func (v slotTokenView) Split() cluster.Split {
 // RequiresCards reports whether only smart cards open the token.
 func (v slotTokenView) RequiresCards() bool { return v.Slot.RequiresCards(v.Seat(v.Token.Node)) }
 
-// Alone is the token as a list.
+// Alone returns the token as a list.
 func (v slotTokenView) Alone() situation.Tokens { return situation.Tokens{v.Token} }
 
-// Repair is the mode that the token gets from somebody who knows a code that another program has set; empty if it needs none.
+// Repair returns the mode in which to repair a token whose code another program has changed, or "" if it needs no repair.
 func (v slotTokenView) Repair() string {
 	switch t := v.Token; {
 	case t.CodeRefused:

@@ -11,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// levelWords say which security level a token has.
 var levelWords = map[int]string{
 	0:                      "Not set",
 	cluster.LevelSoftware:  "1: software",
@@ -21,12 +20,12 @@ var levelWords = map[int]string{
 
 func levelWord(level int) string { return levelWords[level] }
 
-// LevelNodes are the nodes whose tokens have a level that people can choose.
+// LevelNodes returns the nodes whose tokens have a selectable security level.
 func (v slotFacts) LevelNodes() []choice {
 	return choices(slices.DeleteFunc(slices.Sorted(maps.Keys(v.Slot.Seats)), func(node string) bool { return v.Seat(node).Software }))
 }
 
-// ThroughSoftware are the nodes whose backups of the slot pass through software despite its level.
+// ThroughSoftware returns the nodes whose backups of the slot pass through software despite its level.
 func (v slotFacts) ThroughSoftware() []string { return coverage.ThroughSoftware(v.Slot) }
 
 // slotsThroughSoftware returns the slots that have such a node.
@@ -34,7 +33,7 @@ func slotsThroughSoftware(s *cluster.State) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return len(coverage.ThroughSoftware(s.Slots[label])) == 0 })
 }
 
-// Levels are those that people can choose.
+// Levels returns the selectable security levels.
 func (slotActionView) Levels() (list []choice) {
 	for level := cluster.LevelHighest; level >= 0; level-- {
 		list = append(list, choice{Value: strconv.Itoa(level), Words: levelWord(level)})

@@ -21,7 +21,6 @@ func offerMode(t situation.Token, all situation.Tokens) nodeOffer {
 	return nodeOffer{Selected: true}
 }
 
-// A modeChoice is an authentication mode as a form offers it.
 type modeChoice struct {
 	Mode    string
 	Checked bool
@@ -29,7 +28,7 @@ type modeChoice struct {
 	Off     bool   // it cannot be chosen
 }
 
-// ModeChoices are the modes that need no custodians. If only one is possible, it is chosen.
+// ModeChoices returns the modes that need no custodians. If only one is possible, it is chosen.
 func (v slotActionView) ModeChoices(f *form) []modeChoice {
 	var list []modeChoice
 	var possible []int

@@ -18,7 +18,7 @@ func (v slotActionView) Leaving() situation.SomeNodes { return v.selected() }
 // Ends reports whether no node has the slot afterwards.
 func (v slotActionView) Ends() bool { return len(v.Leavings) == len(v.Tokens) }
 
-// Losses returns what is lost when all selected nodes have removed the slot, and what brings it back.
+// Losses returns what is lost when all selected nodes have removed the slot, and how to restore it.
 func (v slotActionView) Losses() (list []string) {
 	for _, l := range v.Leavings {
 		for _, text := range append(l.Losses(), l.Fallbacks()...) {
@@ -30,7 +30,7 @@ func (v slotActionView) Losses() (list []string) {
 	return list
 }
 
-// removeSlot takes a slot off this node, once it was confirmed where something is lost with it.
+// removeSlot removes a slot from this node. If anything is lost with it, the user must have confirmed that.
 func removeSlot(c *call) error {
 	label := c.Param("label")
 	f := c.readForm("remove")
@@ -41,5 +41,6 @@ func removeSlot(c *call) error {
 	case err != nil:
 		return c.again(f, "", err, showSlotAction("remove"))
 	}
-	return c.done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s", label, l.Node, l.Serial, strings.TrimSpace(l.Memory()+" "+l.WayBack())))
+	return c.done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s",
+		label, l.Node, l.Serial, strings.TrimSpace(l.Memory()+" "+l.WayBack())))
 }

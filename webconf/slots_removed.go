@@ -10,9 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// What the cluster remembers of removed slots and tokens, and how a security officer has it forgotten.
-
-// A removedSlot is a row in the list of these.
+// A removedSlot is a row in the list of removed slots and tokens that the cluster remembers.
 type removedSlot struct {
 	slots.Removed
 	Guards []string // of the slot, if that was removed
@@ -38,7 +36,7 @@ func removedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 	return rows
 }
 
-// partitionWords name the uses and accounts of a slot, if somebody has set them.
+// partitionWords names the uses and accounts of a slot, if they are set.
 func partitionWords(p cluster.Partition) []string {
 	if p.Version == 0 {
 		return nil

@@ -15,7 +15,7 @@ func offerTest(t situation.Token, _ situation.Tokens) nodeOffer {
 	return nodeOffer{Selected: t.Online}
 }
 
-// testSlot tests again what the HSM lets the keys of a slot do.
+// testSlot repeats the test of the operations that the HSM allows for the keys of a slot.
 func testSlot(c *call) error {
 	return slotForm{name: "test"}.run(c, func(ctx context.Context, label string, _ *form) (string, error) {
 		t, err := c.m.Modules.TestSlot(ctx, c.actor, label)

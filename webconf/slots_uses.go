@@ -12,29 +12,27 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// What a slot is called, what it may be used for, and which accounts use it.
-
-// useWords name what slots are for on pages.
+// useWords holds the display names of the uses of slots.
 var useWords = map[string]string{
 	cluster.UseNewCA: "New CA keys", cluster.UseNewOCSP: "New OCSP responder keys", cluster.UseNewOther: "Other new keys",
 	cluster.UseCA: "Existing CA keys", cluster.UseOCSP: "Existing OCSP responder keys", cluster.UseOther: "Other existing keys",
 	cluster.UseEscrow: "Key escrow",
 }
 
-// kindWords name what keys are for, where somebody chooses.
+// kindWords holds the names of key purposes in forms.
 var kindWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder", cluster.UseOther: "Something else, such as TLS or code signing"}
 
-// purposeWords name what a key is for, where it is shown.
-var purposeWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder", cluster.UseOther: "other purposes", cluster.UseEscrow: "key escrow"}
+// purposeWords holds the names of key purposes in text.
+var purposeWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder",
+	cluster.UseOther: "other purposes", cluster.UseEscrow: "key escrow"}
 
-// A choice is a box or an entry of a list.
+// A choice is a checkbox or an option of a list.
 type choice struct {
 	Value, Words string
 	Chosen       bool
 }
 
-// keyKinds are what a key can be for that somebody creates or imports. What the slot does not allow is not offered; chosen is the first that it
-// allows, unless somebody has chosen another one.
+// keyKinds returns the purposes that the slot allows for a new or imported key. It selects chosen, or else the first one.
 func keyKinds(slot cluster.Slot, use func(kind string) string, chosen string) []choice {
 	var list []choice
 	for _, kind := range cluster.KeyKinds() {
@@ -45,14 +43,14 @@ func keyKinds(slot cluster.Slot, use func(kind string) string, chosen string) []
 	return list
 }
 
-// A usesView is what is decided about a slot, with a form to change it.
+// A usesView shows the uses and accounts of a slot, with a form to change them.
 type usesView struct {
 	Values   *form
 	Uses     []choice
 	Accounts []choice // that can be selected
 }
 
-// newUsesView shows what holds for a slot, or what somebody has entered and was refused.
+// newUsesView shows the current settings of a slot, or the refused input in f.
 func newUsesView(s *cluster.State, label string, f *form) *usesView {
 	p := s.Slots[label].Partition
 	values := f.Of("uses")
@@ -127,7 +125,7 @@ func (v slotFacts) AllowedAccounts() string {
 	return "None"
 }
 
-// setUses changes what is decided about a slot. Of two people who do so at once the second is told, and sees what there is now.
+// setUses changes the uses and accounts of a slot. Of two concurrent changes, the second is refused and shows the current values.
 func setUses(c *call) error {
 	label := c.Param("label")
 	f, show := c.readForm("uses"), showSlotAction("uses")
@@ -152,7 +150,7 @@ func setUses(c *call) error {
 	return c.again(f, "name", err, show)
 }
 
-// SlotTitle is what people call a slot, with its label, for lists and menus.
+// SlotTitle returns the display name of a slot with its label, for lists and menus.
 func (f frame) SlotTitle(label string) string {
 	if f.state == nil || f.state.Slots[label].Label == "" {
 		return label
@@ -168,7 +166,7 @@ func (f frame) KeyUse(slot, fingerprint string) string {
 	return purposeWords[f.state.KeyKind(slot, fingerprint)]
 }
 
-// SlotUses says in a list what a slot is for, where people have limited that.
+// SlotUses returns the uses of a slot for a list, if they are limited.
 func (f frame) SlotUses(label string) string {
 	if f.state == nil {
 		return ""

@@ -61,7 +61,8 @@ If the command is interrupted, repeat it with the same code.`,
 	}
 	dirFlag(c, &o.Dir)
 	c.Flags().StringVar(&o.Address, "node", "", "reach the node that created the code at `HOST:PORT`, instead of the address in the code")
-	c.Flags().StringVar(&pinFile, "pin-file", "", fmt.Sprintf("take the PIN (%d to %d characters) from a `file`, for machines that need the same one", agent.MinPIN, agent.MaxPIN))
+	c.Flags().StringVar(&pinFile, "pin-file", "",
+		fmt.Sprintf("take the PIN (%d to %d characters) from a `file`, for machines that need the same one", agent.MinPIN, agent.MaxPIN))
 	c.Flags().BoolVar(&o.Replace, "replace", false, "replace the enrollment that this machine has")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
@@ -91,7 +92,7 @@ func (e enrolled) print(w io.Writer) error {
 	return err
 }
 
-// modulePath returns the module next to this program, as in a build directory, or else that of the package.
+// modulePath returns the path of the module next to this program, as in a build directory, or else of the installed one.
 func modulePath() string {
 	const name = "keyferry-pkcs11.so"
 	if program, err := os.Executable(); err == nil {

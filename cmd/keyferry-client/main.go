@@ -1,5 +1,5 @@
 // Keyferry-client lets PKCS#11 programs on this machine use a slot of a Keyferry cluster. It enrolls the machine, runs the agent that
-// the module keyferry-pkcs11.so talks to, and says what is wrong.
+// the module keyferry-pkcs11.so talks to, and diagnoses problems.
 package main
 
 import (
@@ -30,7 +30,7 @@ func main() {
 	}
 }
 
-// errReported ends a command that has printed what is wrong.
+// errReported ends a command that has already printed its problems.
 var errReported = errors.New("there are problems")
 
 var codePattern = regexp.MustCompile(`(?i)kfc_[a-z2-7]+`)
@@ -38,7 +38,7 @@ var codePattern = regexp.MustCompile(`(?i)kfc_[a-z2-7]+`)
 // redact removes enrollment codes from an error, which may repeat an argument.
 func redact(text string) string { return codePattern.ReplaceAllString(text, "kfc_...") }
 
-// buildCommands are only in programs that the build runs.
+// buildCommands is empty except in the programs that the build runs.
 var buildCommands []func() *cobra.Command
 
 func newRoot() *cobra.Command {
@@ -66,7 +66,8 @@ func dirFlag(c *cobra.Command, dir *string) {
 }
 
 func socketFlag(c *cobra.Command, socket *string) {
-	c.Flags().StringVar(socket, "socket", cmp.Or(os.Getenv("KEYFERRY_CLIENT_SOCKET"), agent.DefaultSocket), "the `path` of the agent's socket; KEYFERRY_CLIENT_SOCKET sets it for the module too")
+	c.Flags().StringVar(socket, "socket", cmp.Or(os.Getenv("KEYFERRY_CLIENT_SOCKET"), agent.DefaultSocket),
+		"the `path` of the agent's socket; KEYFERRY_CLIENT_SOCKET sets it for the module too")
 }
 
 func printJSON[T any](w io.Writer, v T) error {
@@ -76,7 +77,7 @@ func printJSON[T any](w io.Writer, v T) error {
 	return e.Encode(v)
 }
 
-// built is the version that the Makefile found out with packaging/version.
+// built is set by the Makefile, from packaging/version.
 var built string
 
 func version() string {

@@ -16,7 +16,7 @@ import (
 
 const maxSecret = 4096
 
-// readSecret asks at a terminal without showing the answer, or else reads all of standard input.
+// readSecret prompts at a terminal without echo, or else reads all of standard input.
 func readSecret(c *cobra.Command, prompt string) (string, error) {
 	f, ok := c.InOrStdin().(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
@@ -48,7 +48,7 @@ func readSecret(c *cobra.Command, prompt string) (string, error) {
 	}
 }
 
-// readPIN reads a PIN from a file, or from standard input for "-". It ignores what editors add.
+// readPIN reads a PIN from a file, or from standard input for "-". It ignores characters that editors add.
 func readPIN(c *cobra.Command, path string) (string, error) {
 	text, err := readSecretFile(c, path)
 	if err != nil {

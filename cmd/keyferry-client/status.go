@@ -108,7 +108,6 @@ func printReport(out io.Writer, r agent.Report, signed string) error {
 	return w.Flush()
 }
 
-// some lists the first items, and counts the rest.
 func some[T ~string](items []T, limit int) string {
 	var names []string
 	for _, item := range items {

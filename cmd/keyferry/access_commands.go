@@ -63,7 +63,7 @@ func accessSections(sections []explain.Section, row func(...any)) {
 	}
 }
 
-// paragraph writes a text in indented lines that fit a terminal.
+// paragraph writes indented text, wrapped to fit a terminal.
 func paragraph(indent, text string, row func(...any)) {
 	const width = 100
 	line := ""

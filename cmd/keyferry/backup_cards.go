@@ -20,7 +20,7 @@ func (a *app) backupCards() *cobra.Command {
 	return c
 }
 
-// showCards prints the smart cards after a change, or returns the error of that change.
+// showCards prints the smart cards after a change, or returns its error.
 func (a *app) showCards(v backups.View, err error) error {
 	return a.show(v.Cards, err, func(row func(...any)) { cardsTable(v.Cards, row) })
 }
@@ -34,7 +34,6 @@ func cardsTable(v backups.CardsView, row func(...any)) {
 	row("Keys in backups", openedBy(v))
 }
 
-// openedBy says what opens the keys in new backups.
 func openedBy(v backups.CardsView) string {
 	if v.Need == 0 {
 		return "the recovery code opens them"

@@ -68,8 +68,9 @@ has the new owner certificate.
 
 For keys, name them with --key, or give only --slot for all missing keys of that slot. The item stays
 open while other keys are missing.`,
-		Example: "  keyferry backup checklist dismiss nodes --reason \"two nodes are enough\"\n  keyferry backup checklist dismiss keys --key test-2025 --reason \"no longer used\"",
-		Args:    cobra.ExactArgs(1),
+		Example: "  keyferry backup checklist dismiss nodes --reason \"two nodes are enough\"\n" +
+			"  keyferry backup checklist dismiss keys --key test-2025 --reason \"no longer used\"",
+		Args: cobra.ExactArgs(1),
 		RunE: call(a, api.DismissChecklistItem, func(_ *cobra.Command, args []string) (checklist.Dismissal, error) {
 			d := checklist.Dismissal{Item: args[0], Reason: reason}
 			for _, name := range keys {

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/restore"
 )
 
-// restoreCluster restores a lost cluster on this node, as some people. With dryRun it only shows what that takes.
+// restoreCluster restores a lost cluster on this node, with the logins of the given accounts. dryRun only shows the requirements.
 func (a *app) restoreCluster(ctx context.Context, from backupSource, people []string, yes, dryRun bool) error {
 	cl := a.client()
 	if _, err := api.UploadBackup.Call(ctx, cl, api.UploadBackupRequest{File: from.file}); err != nil {
@@ -56,13 +56,15 @@ func (a *app) restoreCluster(ctx context.Context, from backupSource, people []st
 	if _, err := api.RestoreCluster.Call(ctx, cl, api.RestoreClusterRequest{RecoveryCode: code, People: who}); err != nil {
 		return err
 	}
-	fmt.Fprintln(a.out, `The cluster is restored, with this node as its only one. Log in to WebConf, or run "keyferry backup checklist", to see what is left to do.`)
+	fmt.Fprintln(a.out, `The cluster is restored, with this node as its only one. `+
+		`Log in to WebConf, or run "keyferry backup checklist", to see what is left to do.`)
 	return nil
 }
 
-// previewOf says what a backup brings back, and who has to take part.
+// previewOf describes what a backup restores, and who must take part.
 func previewOf(v restore.ClusterView) []string {
-	lines := []string{fmt.Sprintf("Cluster %s as of %s (%s), created by %s: %s, %s, %s.", v.Cluster, v.Created.Format("2006-01-02 15:04 UTC"), ago(v.Created), v.Node,
+	lines := []string{fmt.Sprintf("Cluster %s as of %s (%s), created by %s: %s, %s, %s.",
+		v.Cluster, v.Created.Format("2006-01-02 15:04 UTC"), ago(v.Created), v.Node,
 		count(len(v.Nodes), "node"), count(len(v.Slots), "slot"), count(len(v.People), "account"))}
 	if r := v.Restorers; len(r.Needed) > 0 {
 		who := strings.Join(r.Needed, ", ")

@@ -29,7 +29,8 @@ More in docs/guides/backups.md.`,
 		Args: cobra.NoArgs,
 		RunE: call(a, api.GetBackupStatus, nil, backupsTable),
 	})
-	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(), a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards())
+	c.AddCommand(a.backupCode(), a.backupNow(), a.backupList(), a.backupCoverage(), a.backupTest(), a.backupVerify(),
+		a.backupPlan(), a.backupRestore(), a.backupChecklist(), a.backupDrill(), a.backupCards())
 	return c
 }
 
@@ -67,7 +68,6 @@ func backupsTable(v backups.View, row func(...any)) {
 	}
 }
 
-// size is a number of bytes as people read it.
 func size(n int64) string {
 	switch {
 	case n == 0:
@@ -154,7 +154,8 @@ this machine instead; such a file does not count as a stored backup.`,
 	return c
 }
 
-var errUnvouched = errors.New(`it is intact but cannot be restored: the recovery code had not been entered again since the cluster got a new owner. Run "keyferry backup code --again", and use a later backup`)
+var errUnvouched = errors.New(`it is intact but cannot be restored: the recovery code had not been entered again since the cluster got a new owner. ` +
+	`Run "keyferry backup code --again", and use a later backup`)
 
 func (a *app) sayLeftOut(list []backup.LeftOut) {
 	for _, l := range list {
@@ -165,7 +166,7 @@ func (a *app) sayLeftOut(list []backup.LeftOut) {
 func (a *app) backupTo(ctx context.Context, file string) error {
 	return writeWhole(file, func(w io.Writer) error {
 		return copyFile(ctx, a.client(), api.DownloadBackup, api.None{}, w)
-	}, func(r io.Reader) error { // a proxy can hide that it was cut off
+	}, func(r io.Reader) error { // a proxy can hide a truncation
 		written, ok := r.(*os.File)
 		if !ok {
 			return errors.New("the backup cannot be read again")
@@ -186,14 +187,14 @@ func (a *app) backupTo(ctx context.Context, file string) error {
 	})
 }
 
-// A backupVerdict is what can be said of a backup without the recovery code.
+// A backupVerdict holds the results of the checks that need no recovery code.
 type backupVerdict struct {
 	Cluster  string           `json:"cluster"`
 	Node     string           `json:"node"`
 	Created  time.Time        `json:"created"`
 	Program  string           `json:"program"`
 	Owner    string           `json:"owner"`
-	Anchored bool             `json:"anchored"` // it is the one that was given
+	Anchored bool             `json:"anchored"` // the owner is the one that was given
 	Parts    []backup.Part    `json:"parts"`
 	LeftOut  []backup.LeftOut `json:"left_out"`
 }
@@ -252,7 +253,8 @@ func verifyBackup(path, owner string) (v backupVerdict, err error) {
 		return v, err
 	}
 	m := f.Manifest
-	v = backupVerdict{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program, Owner: identity.Fingerprint(f.Owner), Parts: m.Parts, LeftOut: m.LeftOut}
+	v = backupVerdict{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program,
+		Owner: identity.Fingerprint(f.Owner), Parts: m.Parts, LeftOut: m.LeftOut}
 	if len(m.Vouch) == 0 {
 		return v, errUnvouched
 	}
@@ -305,8 +307,9 @@ when the backup was created. At least one of them must be a security officer, an
 their approvers: --dry-run shows who has to take part.
 
 All other accounts are disabled until a security officer enables them, and signing clients are suspended.`,
-		Example: "  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --slot IssuingCA --key ca-2027\n  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --as anna",
-		Args:    keys.args,
+		Example: "  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --slot IssuingCA --key ca-2027\n" +
+			"  keyferry backup restore keyferry-pki-node1-20261218T020000Z.tar --as anna",
+		Args: keys.args,
 		RunE: func(c *cobra.Command, args []string) error {
 			from, err := keys.source(args)
 			if err != nil {

@@ -24,7 +24,8 @@ smart cards open it. Downloads do not count.`,
 		RunE: call(a, api.ListBackupCoverage, fromArgs(func([]string) api.ListBackupCoverageRequest { return q }), func(keys []catalog.Key, row func(...any)) {
 			row("SLOT", "KEY", "FINGERPRINT", "STATE", "NEWEST BACKUP")
 			for _, k := range keys {
-				row(k.Slot, orDash(k.Label), fmt.Sprintf("%.16s", k.Fingerprint), strings.ToLower(words.BackedUpMark(k.Status).Word), orDash(strings.TrimSpace(storedWords(k.Backup)+" "+words.BackupAdvice(k.Cause))))
+				row(k.Slot, orDash(k.Label), fmt.Sprintf("%.16s", k.Fingerprint), strings.ToLower(words.BackedUpMark(k.Status).Word),
+					orDash(strings.TrimSpace(storedWords(k.Backup)+" "+words.BackupAdvice(k.Cause))))
 			}
 		}),
 	}
@@ -39,7 +40,6 @@ func storedWords(f catalog.File) string {
 	return fmt.Sprintf("%s/%s on %s", f.Target, f.File, f.Node)
 }
 
-// coverageRows sums up what the stored backups restore.
 func coverageRows(c backups.Coverage, row func(...any)) {
 	var counts []string
 	for _, status := range catalog.Statuses {

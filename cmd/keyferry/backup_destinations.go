@@ -33,7 +33,7 @@ func storedTable(files []backups.Stored, row func(...any)) {
 	row("DESTINATION", "FILE", "CLUSTER", "NODE", "CREATED", "SIZE")
 	for _, f := range files {
 		switch {
-		case f.File == "": // the error of the command says why
+		case f.File == "": // the command's error gives the cause
 		case f.Error != "":
 			row(f.Target, f.File, "cannot be read: "+f.Error)
 		default:
@@ -42,7 +42,7 @@ func storedTable(files []backups.Stored, row func(...any)) {
 	}
 }
 
-// drillSource is the backup that was named, or the newest one. Without a destination, it warns of those that cannot be listed.
+// drillSource returns the named backup, or the newest one. Without a destination, it warns of those that cannot be listed.
 func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, destination string) (backupSource, error) {
 	if len(args) == 1 {
 		return backupAt(args[0], destination)
@@ -68,7 +68,7 @@ func (a *app) drillSource(ctx context.Context, cl *api.Client, args []string, de
 	case unlisted != nil:
 		fmt.Fprintf(a.err, "Warning: %s\n", printable(unlisted.Error()))
 	}
-	chosen := files[max(0, slices.IndexFunc(files, v.IsLast))] // the last one that was created, whatever a clock said before
+	chosen := files[max(0, slices.IndexFunc(files, v.IsLast))] // the last one created, even if the clock was wrong before
 	fmt.Fprintf(a.err, "Backup %s in %s\n", printable(chosen.File), chosen.Target)
 	source := backupSource{stored: chosen.Path()}
 	for _, f := range files {

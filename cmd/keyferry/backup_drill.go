@@ -14,14 +14,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A backupSource is where a backup is: a file on this machine, or one that the node stores.
+// A backupSource locates a backup: a file on this machine, or one that the node stores.
 type backupSource struct {
 	file   *os.File
 	stored string   // destination and name
 	copies []string // of that backup in other destinations
 }
 
-// backupAt finds a backup: a file here or, with a place, one that the node stores there.
+// backupAt opens a local file or, if a destination is given, refers to a backup that the node stores there.
 func backupAt(name, place string) (backupSource, error) {
 	if place != "" {
 		return backupSource{stored: place + "/" + name}, nil
@@ -105,12 +105,12 @@ the drill incomplete; they are listed with the reason, and with the backup that 
 	return a.dataFlag(c)
 }
 
-// drilled waits for the end of a drill and shows its result. The job fails where a key cannot be restored: then there is one, too.
+// drilled waits for a drill and shows its result. If a key cannot be restored, the job fails but still has a result.
 func (a *app) drilled(ctx context.Context, cl *api.Client, job acts.Job, file string) error {
 	job, failed := a.wait(ctx, cl, job)
 	drill := api.DrillRef{ID: strings.TrimPrefix(job.Object, "drill/")}
 	d, err := api.GetDrill.Call(ctx, cl, drill)
-	if err != nil { // there is none where the HSM failed
+	if err != nil { // there is no result if the HSM failed
 		return cmp.Or(failed, err)
 	}
 	if file != "" {
@@ -129,4 +129,5 @@ func (a *app) drilled(ctx context.Context, cl *api.Client, job acts.Job, file st
 	return failed
 }
 
-var drillWords = map[syncpkg.DrillResult]string{syncpkg.Proved: "verified", syncpkg.Unknown: "verified", syncpkg.Broken: "cannot be restored", syncpkg.Missing: "not in the backup"}
+var drillWords = map[syncpkg.DrillResult]string{syncpkg.Proved: "verified", syncpkg.Unknown: "verified",
+	syncpkg.Broken: "cannot be restored", syncpkg.Missing: "not in the backup"}

@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// keysFromBackup is which keys a person wants back.
+// keysFromBackup holds the flags that select the keys to restore.
 type keysFromBackup struct {
 	slots, keys                            []string
-	from                                   string // place where the node stores the backup
+	from                                   string // destination at which the node stores the backup
 	all, dryRun, deleted, destroyed, other bool
 	uploaded, reader                       bool
 	cards                                  cardFlags
@@ -28,12 +28,14 @@ type keysFromBackup struct {
 func (q *keysFromBackup) flags(c *cobra.Command) {
 	c.Flags().StringArrayVar(&q.slots, "slot", nil, "restore only keys, to the slot with this `label`; can be repeated")
 	c.Flags().BoolVar(&q.all, "all-slots", false, "restore only keys, to all slots in the backup")
-	c.Flags().StringArrayVar(&q.keys, "key", nil, "`label`, ID or fingerprint of a key; can be repeated (default: all that are missing and were not deleted or destroyed)")
+	c.Flags().StringArrayVar(&q.keys, "key", nil,
+		"`label`, ID or fingerprint of a key; can be repeated (default: all that are missing and were not deleted or destroyed)")
 	c.Flags().BoolVar(&q.dryRun, "dry-run", false, "show what would be restored, and change nothing")
 	c.Flags().BoolVar(&q.deleted, "deleted", false, "also restore keys that were deleted on this node")
 	c.Flags().BoolVar(&q.destroyed, "destroyed", false, "also restore keys that were destroyed on every node")
 	c.Flags().BoolVar(&q.other, "other-cluster", false, "accept keys from a backup of another cluster")
-	c.Flags().StringVar(&q.from, "from", "", "restore keys from a backup that this node stores in the `destination` with this name; \"keyferry backup list\" shows them")
+	c.Flags().StringVar(&q.from, "from", "",
+		"restore keys from a backup that this node stores in the `destination` with this name; \"keyferry backup list\" shows them")
 	c.Flags().BoolVar(&q.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	c.Flags().BoolVar(&q.uploaded, "uploaded", false, "restore keys from the backup from which this node has restored the cluster, instead of FILE")
 	q.cards.library(c)
@@ -43,7 +45,7 @@ func (q *keysFromBackup) flags(c *cobra.Command) {
 	c.MarkFlagsMutuallyExclusive("from", "as")
 }
 
-// args checks that a backup is named once.
+// args checks that exactly one backup is named.
 func (q *keysFromBackup) args(c *cobra.Command, args []string) error {
 	switch {
 	case !q.uploaded:
@@ -54,7 +56,7 @@ func (q *keysFromBackup) args(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// source finds the backup that args has checked.
+// source returns the backup that args has checked.
 func (q *keysFromBackup) source(args []string) (backupSource, error) {
 	if q.uploaded {
 		return backupSource{stored: restore.Uploaded}, nil
@@ -62,10 +64,9 @@ func (q *keysFromBackup) source(args []string) (backupSource, error) {
 	return backupAt(args[0], q.from)
 }
 
-// wanted reports whether keys are to be restored, and not a cluster.
+// wanted reports whether keys are to be restored, rather than a cluster.
 func (q *keysFromBackup) wanted() bool { return q.all || len(q.slots) > 0 }
 
-// restoreKeysFrom restores keys from a backup to this node's tokens.
 func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFromBackup) error {
 	code, err := a.secrets("Recovery code")
 	if err != nil {
@@ -91,7 +92,7 @@ func (a *app) restoreKeysFrom(ctx context.Context, from backupSource, q keysFrom
 	return a.restoreKeys(ctx, cl, open, q)
 }
 
-// restoreKeys has the daemon restore keys, and follows each import to its end.
+// restoreKeys asks the daemon to restore keys, and waits for each import.
 func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opened, q keysFromBackup) error {
 	jobs, err := api.RestoreBackupKeys.Call(ctx, c, api.RestoreBackupKeysRequest{
 		OpenedBackupRef: api.OpenedBackupRef{ID: open.ID},
@@ -132,7 +133,7 @@ func (a *app) restoreKeys(ctx context.Context, c *api.Client, open restore.Opene
 	return failed
 }
 
-// begunImports finds the imports that have started although other slots were held up.
+// begunImports returns the imports that have started although other slots were blocked.
 func begunImports(ctx context.Context, c *api.Client, open restore.Opened) (jobs []acts.Job) {
 	now, err := api.GetOpenedBackup.Call(ctx, c, api.OpenedBackupRef{ID: open.ID})
 	if err != nil {
@@ -148,7 +149,7 @@ func begunImports(ctx context.Context, c *api.Client, open restore.Opened) (jobs
 	return jobs
 }
 
-// skippedSlots is an error that names each slot to which nothing could be restored, or nil.
+// skippedSlots returns an error that names each slot to which nothing could be restored, or nil.
 func skippedSlots(open restore.Opened) error {
 	var lines []string
 	for _, s := range open.Slots {
@@ -171,7 +172,7 @@ func leftOutRows(open restore.Opened, q keysFromBackup, row func(...any)) {
 	}
 }
 
-// notChosen are keys that were not restored because somebody has deleted or destroyed them.
+// notChosen returns the keys that were not restored because a user has deleted or destroyed them.
 func notChosen(open restore.Opened, q keysFromBackup) (list []restore.Key) {
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
@@ -189,7 +190,8 @@ func restoreTable(open restore.Opened, row func(...any)) {
 	row("SLOT", "KEY", "TYPE", "FINGERPRINT", "RESULT", "")
 	for _, s := range open.Slots {
 		for _, k := range s.Keys {
-			result, why := map[string]string{keysync.ActionImport: "restored", keysync.ActionSkip: "skipped: exists", keysync.ActionConflict: "refused: conflict", keysync.ActionRefuse: "refused"}[k.Action], k.Why
+			result, why := map[string]string{keysync.ActionImport: "restored", keysync.ActionSkip: "skipped: exists",
+				keysync.ActionConflict: "refused: conflict", keysync.ActionRefuse: "refused"}[k.Action], k.Why
 			if k.Action == keysync.ActionImport && !k.Chosen() {
 				result, why = "only if selected", cmp.Or(k.Destroyed, k.Deleted)
 			}

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/term"
 )
 
-// explain says what a card is asked for, before anybody enters a PIN.
+// explain prints the purpose of a request before the holder enters a PIN.
 func (a *app) explain(r card.Asked) {
 	say := func(format string, args ...any) { fmt.Fprintln(a.err, printable(fmt.Sprintf(format, args...))) }
 	switch {
@@ -62,7 +62,7 @@ func (a *app) explain(r card.Asked) {
 	}
 }
 
-// presenting says where the card is that answers a request of the daemon.
+// presenting holds the flags that locate the card that answers a request of the daemon.
 type presenting struct {
 	cardFlags
 	here bool
@@ -73,7 +73,7 @@ func (q *presenting) flags(c *cobra.Command) *cobra.Command {
 	return q.all(c)
 }
 
-// present returns a card's answer to a request: from a reader of this machine, or as somebody brings it.
+// present returns a card's answer to a request, from a local reader or from pasted text.
 func (a *app) present(q presenting, r backups.CardRequest) (string, error) {
 	if !q.here {
 		fmt.Fprintf(a.err, "Give this request to the holder of the card, who runs \"keyferry card answer\".\nRequest number: %s\n\n%s\n", r.Number, r.Text)
@@ -96,7 +96,7 @@ func (a *app) present(q presenting, r backups.CardRequest) (string, error) {
 	return a.awaitAnswer(q.cardFlags, asked, nil)
 }
 
-// awaitAnswer is answerWith, and lets a person at the terminal insert the right card.
+// awaitAnswer calls answerWith, and lets a user at the terminal insert the right card.
 func (a *app) awaitAnswer(q cardFlags, asked card.Asked, read map[string]bool) (string, error) {
 	for {
 		text, err := a.answerWith(q, asked, read)
@@ -110,7 +110,7 @@ func (a *app) awaitAnswer(q cardFlags, asked card.Asked, read map[string]bool) (
 	}
 }
 
-// answerWith lets a card in a reader answer. Where several are inserted, it is the first that is asked for and not in read.
+// answerWith answers a request with a card in a reader. Of several cards, it uses the first requested one that is not in read.
 func (a *app) answerWith(q cardFlags, asked card.Asked, read map[string]bool) (text string, err error) {
 	err = q.withCards(func(r *reader.Reader, cards []reader.Card) error {
 		c, k, err := q.choose(cards, asked, read)
@@ -178,9 +178,9 @@ func (q cardFlags) choose(cards []reader.Card, asked card.Asked, read map[string
 
 var errNoCard = errors.New("insert a card that the request is for")
 
-// collectCards has cards answer until the keys of a backup are open: cards in readers of this machine, or texts that somebody
-// brings. Each answer is sent with op.
-func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.AnswerCardRequest, restore.Opened], open restore.Opened, q cardFlags, here bool) (restore.Opened, error) {
+// collectCards sends answers with op until the keys of a backup are open. They come from local readers or from pasted text.
+func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.AnswerCardRequest, restore.Opened],
+	open restore.Opened, q cardFlags, here bool) (restore.Opened, error) {
 	asked, err := card.ParseRequest([]byte(open.Cards.Text))
 	if err != nil {
 		return open, err
@@ -188,7 +188,8 @@ func (a *app) collectCards(ctx context.Context, c *api.Client, op api.Op[api.Ans
 	if here {
 		a.explain(asked)
 	} else {
-		fmt.Fprintf(a.err, "Smart cards protect these keys. Give the following request to the holders. Each runs \"keyferry card answer\".\nRequest number: %s\n\n%s\n", asked.Number(), open.Cards.Text)
+		fmt.Fprintf(a.err, "Smart cards protect these keys. Give the following request to the holders. "+
+			"Each runs \"keyferry card answer\".\nRequest number: %s\n\n%s\n", asked.Number(), open.Cards.Text)
 	}
 	for open.Cards.Missing > 0 {
 		fmt.Fprintf(a.err, "%s still needed, of: %s\n", count(open.Cards.Missing, "card"), printable(open.Cards.Left()))
@@ -221,7 +222,7 @@ func (a *app) nextAnswer(q cardFlags, asked card.Asked, open restore.Opened, her
 	return a.awaitAnswer(q, asked, read)
 }
 
-// terminal reports whether somebody can be asked.
+// terminal reports whether the command can prompt a user.
 func (a *app) terminal() bool {
 	f, ok := a.in.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/term"
 )
 
-// cardFlags say which card is meant.
+// cardFlags holds the flags that select a card.
 type cardFlags struct{ module, card, key string }
 
 func (q *cardFlags) library(c *cobra.Command) {
@@ -46,7 +46,7 @@ others. More in docs/guides/smart-cards.md.`,
 	return c
 }
 
-// withCards loads the PKCS#11 library of cards for as long as f runs.
+// withCards keeps the PKCS#11 library for cards loaded while f runs.
 func (q cardFlags) withCards(f func(*reader.Reader, []reader.Card) error) error {
 	r, err := reader.Load(q.module)
 	if err != nil {
@@ -63,7 +63,7 @@ func (q cardFlags) withCards(f func(*reader.Reader, []reader.Card) error) error 
 	return f(r, cards)
 }
 
-// withCard is for the one card that is meant.
+// withCard calls f with the selected card.
 func (q cardFlags) withCard(f func(*reader.Reader, reader.Card) error) error {
 	return q.withCards(func(r *reader.Reader, cards []reader.Card) error {
 		switch len(cards) {
@@ -220,7 +220,7 @@ func (a *app) changePIN(r *reader.Reader, c reader.Card) error {
 	return r.ChangePIN(c, old, next)
 }
 
-// pin asks for the PIN of a card. What is pasted before may end with an empty line.
+// pin prompts for the PIN of a card. Text that was pasted before may end with an empty line.
 func (a *app) pin(c reader.Card) ([]byte, error) {
 	if c.PINPad {
 		fmt.Fprintf(a.err, "Use the PIN pad of the reader for card %s.\n", printable(c.Name()))
@@ -238,7 +238,7 @@ func (a *app) pin(c reader.Card) ([]byte, error) {
 	return nil, errors.New("no PIN was entered")
 }
 
-// pasted reads a text between "-----BEGIN" and "-----END", from a file or as somebody pastes it.
+// pasted reads the text between "-----BEGIN" and "-----END" from a file or from standard input.
 func (a *app) pasted(what string, file []string) ([]byte, error) {
 	if len(file) > 0 {
 		return os.ReadFile(file[0])
@@ -266,13 +266,13 @@ func (a *app) pasted(what string, file []string) ([]byte, error) {
 	}
 }
 
-// discardPasted drops what was pasted after a text, such as the greeting of a mail. It would be taken for the PIN, and use up a try.
+// discardPasted drops input that follows a pasted text, such as an email signature. It would be read as the PIN and use up a try.
 func discardPasted(terminal *os.File) {
 	time.Sleep(200 * time.Millisecond)                                   // terminals deliver a long paste in parts
 	_ = unix.IoctlSetInt(int(terminal.Fd()), unix.TCFLSH, unix.TCIFLUSH) // it is a terminal
 }
 
-// onlyPINFollows refuses standard input that has more than one line after the request, for the same reason.
+// onlyPINFollows refuses standard input with more than one line after the request, since a wrong line would use up a try.
 func (a *app) onlyPINFollows() error {
 	r, piped := a.in.(*bufio.Reader)
 	if !piped {

@@ -109,7 +109,8 @@ need a new code afterwards. If the card is found, registering it again undoes th
 		PreRunE: a.requires(api.RemoveCustodianCard.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
 			check := strings.Join(args, " ")
-			if err := a.confirm(yes, fmt.Sprintf("The card %s will give no more shares, even if too few custodians are left then. Continue?", printable(check))); err != nil {
+			if err := a.confirm(yes, fmt.Sprintf("The card %s will give no more shares, even if too few custodians are left then. Continue?",
+				printable(check))); err != nil {
 				return err
 			}
 			return a.showCustodianCard(api.RemoveCustodianCard.Call(c.Context(), a.client(), api.CardRef{Card: check}))
@@ -152,7 +153,6 @@ answers a request with its current PIN. Once the hand-over is done, both people 
 	return c
 }
 
-// contributeByCard gives a custodian's shares with a smart card.
 func (a *app) contributeByCard(ctx context.Context, q presenting, what api.ShareRequest) error {
 	r, err := api.CreateShareRequest.Call(ctx, a.client(), what)
 	if err != nil {

@@ -12,12 +12,11 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
-// saveFile writes the file of an operation to path, completely or not at all.
+// saveFile writes the file that an operation returns to path, atomically.
 func saveFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File], q Q, path string) error {
 	return writeWhole(path, func(w io.Writer) error { return copyFile(ctx, c, op, q, w) }, nil)
 }
 
-// copyFile writes the file of an operation to w.
 func copyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File], q Q, w io.Writer) error {
 	f, err := op.Call(ctx, c, q)
 	if err != nil {
@@ -31,7 +30,7 @@ func copyFile[Q any](ctx context.Context, c *api.Client, op api.Op[Q, api.File],
 	return err
 }
 
-// writeWhole writes a file and checks it, if there is a check, before it has its name.
+// writeWhole writes a file atomically. A non-nil check runs before the file gets its final name.
 func writeWhole(file string, write func(io.Writer) error, check func(io.Reader) error) error {
 	return files.Replace(file, func(f *os.File) error {
 		if err := write(f); err != nil || check == nil {

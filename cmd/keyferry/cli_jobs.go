@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// wait follows a job to its end, and returns an error if it has failed. Progress goes to standard error.
+// wait waits for a job, and returns an error if it fails. Progress goes to standard error.
 func (a *app) wait(ctx context.Context, c *api.Client, job acts.Job) (acts.Job, error) {
 	printed := 0
 	for {
@@ -33,7 +33,7 @@ func (a *app) wait(ctx context.Context, c *api.Client, job acts.Job) (acts.Job, 
 	return job, nil
 }
 
-// runJob performs an operation that starts a job, and follows the job to its end.
+// runJob calls an operation that starts a job, and waits for the job.
 func runJob[Q any](ctx context.Context, a *app, op api.Op[Q, api.StartedJob], q Q) (acts.Job, error) {
 	c := a.client()
 	started, err := op.Call(ctx, c, q)

@@ -23,7 +23,7 @@ func manCommand() *cobra.Command {
 
 var indentedLines = regexp.MustCompile(`(?m)(^  .*\n?)+`)
 
-// fenceTables keeps the indented lines of help texts as they are. The generator takes those for Markdown, and would fill them.
+// fenceTables preserves the indented lines of help texts, which the generator would reflow as Markdown.
 func fenceTables(c *cobra.Command) {
 	c.Long = indentedLines.ReplaceAllString(c.Long+"\n", "\n```\n${0}```\n\n")
 	for _, sub := range c.Commands() {

@@ -17,8 +17,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// remoteFlags name a node that is reached over HTTPS. The token is never a flag, because arguments
-// are visible to every user of the machine.
+// remoteFlags name a node that is reached over HTTPS. The token is never a flag, because all local users can see arguments.
 type remoteFlags struct {
 	url, tokenFile, caFile string
 }

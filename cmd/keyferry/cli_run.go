@@ -5,7 +5,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A runFunc is what a command does.
 type runFunc = func(c *cobra.Command, args []string) error
 
 // A requestFunc builds a command's request. It may ask for codes first.
@@ -32,7 +31,6 @@ func call[Q, A any](a *app, op api.Op[Q, A], request requestFunc[Q], table func(
 	}
 }
 
-// fromArgs returns a requestFunc that needs only the command's arguments.
 func fromArgs[Q any](request func(args []string) Q) requestFunc[Q] {
 	return func(_ *cobra.Command, args []string) (Q, error) { return request(args), nil }
 }
@@ -55,7 +53,7 @@ func keyArgs(_ *cobra.Command, args []string) (api.KeyRef, error) { return keyRe
 // keyRef returns the key that the arguments SLOT KEY name.
 func keyRef(args []string) api.KeyRef { return api.KeyRef{Slot: args[0], Key: args[1]} }
 
-// requires returns a check to run before a command asks for a secret: that it can call an operation at all.
+// requires returns a check that the caller may use an operation. Commands run it before they prompt for a secret.
 func (a *app) requires(op *api.Operation) runFunc {
 	return func(*cobra.Command, []string) error { return a.client().Check(op) }
 }

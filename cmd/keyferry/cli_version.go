@@ -2,10 +2,10 @@ package main
 
 import "runtime/debug"
 
-// built is the version that the Makefile found out with packaging/version.
+// built is set by the Makefile, from packaging/version.
 var built string
 
-// version is the version of the module, in the same form whether make or "go install" built the program.
+// version returns the module version, in the same form whether make or "go install" built the program.
 func version() string {
 	if built != "" {
 		return built

@@ -86,7 +86,6 @@ func escrowTable(v escrow.View, row func(...any)) {
 	}
 }
 
-// copyColumn is the state of a copy, and the reason where it is not good.
 func copyColumn(c coverage.EscrowCopy) string {
 	if c.State.Good() {
 		return fmt.Sprintf("%s (%s)", c.State, c.Node)
@@ -94,7 +93,7 @@ func copyColumn(c coverage.EscrowCopy) string {
 	return strings.TrimPrefix(c.Words(), "is ")
 }
 
-// warnOfEscrow warns where a key has a copy in escrow that nobody can rely on yet.
+// warnOfEscrow warns if the escrow copy of a key cannot be relied on yet.
 func (a *app) warnOfEscrow(ctx context.Context, slot, key string) {
 	d, err := api.GetKey.Call(ctx, a.client(), api.KeyRef{Slot: slot, Key: key})
 	if err != nil {
@@ -160,7 +159,7 @@ says how many. Run the command once to ask for the approval, and again when it i
 	return c
 }
 
-// slotsByObject returns the slots of the cluster, by the names that jobs have for them.
+// slotsByObject returns the slots of the cluster, indexed by the object names that jobs use.
 func slotsByObject(ctx context.Context, cl *api.Client) (map[string]cluster.Slot, error) {
 	list, err := api.ListSlots.Call(ctx, cl, api.None{})
 	slots := map[string]cluster.Slot{}

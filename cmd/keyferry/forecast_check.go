@@ -17,13 +17,13 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// A restartCheck says whether the daemon can be restarted with this program while nobody watches. The package asks after an upgrade.
+// A restartCheck reports whether an unattended restart with this program is safe. The package runs it after an upgrade.
 type restartCheck struct {
 	Harmless   bool     `json:"harmless"`
 	Objections []string `json:"objections"`
 }
 
-// restartFacts are what the check decides on. They come from routes that all released daemons have.
+// restartFacts holds the inputs of the check. They come from routes that all released daemons have.
 type restartFacts struct {
 	program  string // the version that would start
 	status   api.Status
@@ -76,7 +76,7 @@ func readRestartFacts(ctx context.Context, c *api.Client) (f restartFacts, err e
 	return f, err
 }
 
-// objections lists what a restart would harm, and what is not known to survive it.
+// objections lists what a restart would harm, or is not known to leave intact.
 func (f restartFacts) objections() []string {
 	var list []string
 	object := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }

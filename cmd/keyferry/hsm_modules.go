@@ -38,10 +38,12 @@ func (a *app) hsmModules() *cobra.Command {
 		return func([]string) modules.Changes { return modules.Changes{Disabled: &yes} }
 	}
 	c.AddCommand(a.moduleAdd(),
-		change("rename MODULE NICKNAME", "Change the nickname of a module", func(args []string) modules.Changes { return modules.Changes{Nickname: &args[1]} }, cobra.ExactArgs(2)),
+		change("rename MODULE NICKNAME", "Change the nickname of a module",
+			func(args []string) modules.Changes { return modules.Changes{Nickname: &args[1]} }, cobra.ExactArgs(2)),
 		change("disable MODULE", "Disable a module; its slots on this node close", disabled(true), cobra.ExactArgs(1)),
 		change("enable MODULE", "Enable a module again", disabled(false), cobra.ExactArgs(1)),
-		a.dataFlag(&cobra.Command{Use: "remove MODULE", Short: "Remove a module that no slot uses", Args: cobra.ExactArgs(1), RunE: call(a, api.RemoveModule, fromArgs(moduleRef), nil)}))
+		a.dataFlag(&cobra.Command{Use: "remove MODULE", Short: "Remove a module that no slot uses", Args: cobra.ExactArgs(1),
+			RunE: call(a, api.RemoveModule, fromArgs(moduleRef), nil)}))
 	return c
 }
 
@@ -89,11 +91,11 @@ such as an address: give them with --set. The command asks for credentials.`,
 	return a.dataFlag(c)
 }
 
-// moduleSettings takes settings from the command line, and asks for the secret ones.
+// moduleSettings reads settings from the command line, and prompts for the secret ones.
 func (a *app) moduleSettings(installed []libraries.Library, q *modules.NewEntry, set []string) error {
 	i := slices.IndexFunc(installed, func(l libraries.Library) bool { return l.ID == q.Library })
 	if i < 0 {
-		return nil // the daemon says it
+		return nil // the daemon reports the error
 	}
 	asks := installed[i].Asks
 	for _, s := range set {

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A probeReport is what "keyferry hsm probe" prints.
+// A probeReport is the output of "keyferry hsm probe".
 type probeReport struct {
 	Keyferry string    `json:"keyferry"` // version
 	Time     time.Time `json:"time"`
@@ -67,7 +67,7 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 	return a.dataFlag(c)
 }
 
-// tryToken runs the self-test on a token that has nothing on it.
+// tryToken runs the self-test on an empty token.
 func (a *app) tryToken(ctx context.Context, m *hsm.Module, name string) ([]hsm.Ability, error) {
 	info, err := m.Info(ctx)
 	if err != nil {

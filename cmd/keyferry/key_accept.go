@@ -67,7 +67,7 @@ lists such keys that nodes lack, and "keyferry backup coverage" those that backu
 	return c
 }
 
-// slotOfKey is the one slot that has a key called name, by label, ID or fingerprint.
+// slotOfKey returns the only slot that has a key with this label, ID or fingerprint.
 func (a *app) slotOfKey(ctx context.Context, name string) (string, error) {
 	list, err := api.ListKeys.Call(ctx, a.client(), api.ListKeysRequest{Text: name})
 	if err != nil {

@@ -57,11 +57,12 @@ first 8 digits of the SHA-256 are enough. The certificate that it replaces is ke
 func (a *app) keysCertificateHistory() *cobra.Command {
 	save := ""
 	c := &cobra.Command{
-		Use:     "certificate-history SLOT KEY",
-		Short:   "List or save earlier and issued certificates",
-		Long:    "List the pending request of a key, its earlier certificates, and the last ones that it has signed for requests.",
-		Example: "  keyferry keys certificate-history RootCA root-2026 --save 5f3a9c01 >earlier.pem\n  keyferry keys certificate-history web tls --save request >www.csr",
-		Args:    cobra.ExactArgs(2),
+		Use:   "certificate-history SLOT KEY",
+		Short: "List or save earlier and issued certificates",
+		Long:  "List the pending request of a key, its earlier certificates, and the last ones that it has signed for requests.",
+		Example: "  keyferry keys certificate-history RootCA root-2026 --save 5f3a9c01 >earlier.pem\n" +
+			"  keyferry keys certificate-history web tls --save request >www.csr",
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			s, err := a.certificateOf(c.Context(), args)
 			if err != nil || save == "" {
@@ -111,7 +112,7 @@ func historyRows(s issuing.Status, row func(...any)) {
 	rows("issued", s.Issued)
 }
 
-// recordRows adds to the certificate of a key what is wrong with it, and what else is kept.
+// recordRows lists the problems of a key's certificate, and the other records that are stored for the key.
 func recordRows(s issuing.Status, row func(...any)) {
 	if len(s.Chain) > 0 && s.Chain[0].Expired {
 		row("Expired", `renew it with "keyferry keys certify --replace" or "keyferry keys request"`)

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// fieldsOfFlags are the flags whose empty value removes a field, with the field's name in JSON.
+// fieldsOfFlags pairs each flag whose empty value removes a field with the JSON name of that field.
 var fieldsOfFlags = [][2]string{
 	{"organization", "organization"}, {"unit", "organizational_unit"}, {"city", "locality"}, {"state", "state"}, {"country", "country"},
 	{"host", "alternative_names"}, {"permit", "permitted_names"}, {"exclude", "excluded_names"}, {"policy", "policies"},
@@ -47,7 +47,7 @@ func (p pathLength) Set(text string) error {
 	return nil
 }
 
-// termsFlags are the flags that all commands for certificates and requests have.
+// termsFlags adds the flags that all commands for certificates and requests share.
 func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms) {
 	f := c.Flags()
 	f.StringVar(use, "use", "", "what it is for: `ca`, tls, ocsp or code-signing")
@@ -71,7 +71,7 @@ func wantedFlags(c *cobra.Command, w *issuing.Wanted) {
 	c.Flags().StringVar(&w.Country, "country", "", "`country`, two letters (C)")
 }
 
-// previewFlags are the flags of the commands that sign a certificate.
+// previewFlags adds the flags of the commands that sign a certificate.
 func previewFlags(c *cobra.Command, dryRun *bool, planned *string) {
 	c.Flags().BoolVar(dryRun, "dry-run", false, "show the certificate, and sign nothing")
 	c.Flags().StringVar(planned, "planned", "", "sign only the certificate with this `digest` from --dry-run")
@@ -83,7 +83,7 @@ func previewFlags(c *cobra.Command, dryRun *bool, planned *string) {
 	}
 }
 
-// withProposal completes the flags. For a first certificate, what they leave out is as the daemon proposes.
+// withProposal completes the flags. For a first certificate, omitted values come from the daemon's proposal.
 func withProposal(c *cobra.Command, w issuing.Wanted, s issuing.Status) issuing.Wanted {
 	if w.Remove = emptied(c); len(s.Chain) > 0 {
 		return w
@@ -112,8 +112,11 @@ on this node. --dry-run shows it without signing.
 
 To renew it, use --replace. The subject, the issuer and all extensions stay unless you change them. An
 empty value, such as --unit "", removes a field.`,
-		Example: "  keyferry keys certify RootCA root-2026 --name \"Example Root CA\" --country DE\n  keyferry keys certify IssuingCA issuing-2026 --name \"Example Issuing CA\" --ca root-2026 --ca-slot RootCA\n  keyferry keys certify web tls --use tls --host www.example.com --ca issuing-2026 --ca-slot IssuingCA\n  keyferry keys certify RootCA root-2026 --replace --dry-run",
-		Args:    cobra.ExactArgs(2),
+		Example: "  keyferry keys certify RootCA root-2026 --name \"Example Root CA\" --country DE\n" +
+			"  keyferry keys certify IssuingCA issuing-2026 --name \"Example Issuing CA\" --ca root-2026 --ca-slot RootCA\n" +
+			"  keyferry keys certify web tls --use tls --host www.example.com --ca issuing-2026 --ca-slot IssuingCA\n" +
+			"  keyferry keys certify RootCA root-2026 --replace --dry-run",
+		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			before, err := a.certificateOf(c.Context(), args)
 			if err != nil {
@@ -181,7 +184,8 @@ import-certificate". If the key has a certificate, the request has its subject a
 				fmt.Fprintln(a.err, "Warning: The subject changes. The certificates that this CA has issued will not verify under a certificate for this request.")
 			}
 			if before.SerialNamed {
-				fmt.Fprintf(a.err, "Warning: Certificates that this CA has issued appear to name its serial number. Ask the issuer to keep it: %s.\n", before.Chain[0].Serial)
+				fmt.Fprintf(a.err, "Warning: Certificates that this CA has issued appear to name its serial number. Ask the issuer to keep it: %s.\n",
+					before.Chain[0].Serial)
 			}
 			_, err = io.WriteString(a.out, made.Request)
 			return err
@@ -191,7 +195,6 @@ import-certificate". If the key has a certificate, the request has its subject a
 	return c
 }
 
-// hasSubject reports whether a request in PEM is for a subject.
 func hasSubject(request, subject string) bool {
 	asked, err := issuing.ReadRequest([]byte(request))
 	return err == nil && slices.ContainsFunc(asked.Parts, func(p issuing.Part) bool { return p.Name == "Subject" && p.Values[0] == subject })
@@ -208,8 +211,9 @@ certificate and its chain are written to standard output. Use - to read standard
 
 The subject and the key identifier are those of the request. Without --use and --host, the request also
 decides these, and may get a CA certificate: look at a request from someone else with --dry-run first.`,
-		Example: "  keyferry keys sign-request RootCA root-2026 issuing.csr --use ca --dry-run\n  keyferry keys sign-request RootCA root-2026 issuing.csr --use ca --permit example.com >issuing.pem",
-		Args:    cobra.ExactArgs(3),
+		Example: "  keyferry keys sign-request RootCA root-2026 issuing.csr --use ca --dry-run\n" +
+			"  keyferry keys sign-request RootCA root-2026 issuing.csr --use ca --permit example.com >issuing.pem",
+		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if s.Request, err = readCertificateFile(args[2]); err != nil {
 				return err
@@ -222,7 +226,8 @@ decides these, and may get a CA certificate: look at a request from someone else
 			if err != nil || a.format == "json" {
 				return a.show(made, err, nil)
 			}
-			fmt.Fprintf(a.err, "Signed a certificate for %s (use: %s), valid until %s.\n", printable(made.Plan.Subject), made.Plan.Use, made.Plan.Until.Format("2006-01-02"))
+			fmt.Fprintf(a.err, "Signed a certificate for %s (use: %s), valid until %s.\n",
+				printable(made.Plan.Subject), made.Plan.Use, made.Plan.Until.Format("2006-01-02"))
 			a.remark(made.Plan.Remarks)
 			_, err = io.WriteString(a.out, made.Chain)
 			return err
@@ -252,7 +257,6 @@ func (a *app) showPlan(p issuing.Plan, err error) error {
 	})
 }
 
-// remark writes what to know about a certificate to standard error.
 func (a *app) remark(r issuing.Remarks) {
 	for _, text := range r.Warnings {
 		fmt.Fprintln(a.err, "Warning:", printable(text))

@@ -106,7 +106,7 @@ func (a *app) preparePIVSlot(ctx context.Context, q *api.CreateKeyRequest, repla
 	}
 	at := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return strings.EqualFold(s.Name, q.PIVSlot) })
 	if at < 0 {
-		return nil // the node says why
+		return nil // the node reports the error
 	}
 	place := offer.PIVSlots[at]
 	if q.Replaces = place.Replaces; place.Replaces != "" && !replace {
@@ -155,7 +155,7 @@ func (a *app) certificateOf(ctx context.Context, args []string) (issuing.Status,
 	return api.GetCertificate.Call(ctx, a.client(), keyRef(args))
 }
 
-// readCertificateFile reads a file, or standard input, and nothing that is too large for a certificate.
+// readCertificateFile reads a file or standard input, and refuses input that is too large for a certificate.
 func readCertificateFile(path string) ([]byte, error) {
 	const most = 128 << 10
 	in := io.Reader(os.Stdin)
@@ -171,7 +171,7 @@ func readCertificateFile(path string) ([]byte, error) {
 	if err == nil && len(b) > most {
 		err = fmt.Errorf("%s is too large for a file with certificates", path)
 	}
-	if err == nil && bytes.Contains(identity.PEM(b), []byte("PRIVATE KEY-----")) { // which must not reach the daemon
+	if err == nil && bytes.Contains(identity.PEM(b), []byte("PRIVATE KEY-----")) { // a private key must not reach the daemon
 		err = fmt.Errorf("%s contains a private key: use a copy without it, or \"keyferry keys import\" to import the key", path)
 	}
 	return b, err

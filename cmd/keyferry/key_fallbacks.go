@@ -11,8 +11,8 @@ import (
 	"github.com/keyferry/keyferry/internal/status/words"
 )
 
-// Commands that remove keys say what brings them back. They ask before they act, because the cluster forgets a key that is gone. An
-// error leaves the answer empty: the act itself reports what is wrong.
+// Commands that remove keys report how to restore them. They look that up first, because the cluster forgets a removed key. A failed
+// lookup leaves the answer empty, since the action itself reports the error.
 
 func (a *app) keyBefore(ctx context.Context, key api.KeyRef) api.GetKeyResponse {
 	d, _ := api.GetKey.Call(ctx, a.client(), key)
@@ -24,7 +24,7 @@ func (a *app) lossesBefore(ctx context.Context, node string) api.NodeLosses {
 	return l
 }
 
-// destructionWarning returns the sentences about what destroying the key means, each after a space.
+// destructionWarning returns the sentences about the effects of destroying a key, each preceded by a space.
 func destructionWarning(d api.GetKeyResponse) (text string) {
 	if d.BackedUp.Status == "" {
 		return ""
@@ -45,7 +45,6 @@ func printFallbacks(to io.Writer, list []catalog.Fallback) {
 	}
 }
 
-// backupRows shows the newest backup of a key.
 func backupRows(k catalog.Key, row func(...any)) {
 	if k.Status == "" { // the daemon is older
 		return

@@ -128,7 +128,8 @@ func (a *app) importCertificatesOf(ctx context.Context, ref api.KeyRef, key *key
 		err = errors.New("the token does not show it")
 	}
 	if err != nil {
-		return fmt.Errorf("the key was imported, but not its certificate: %w\nTo finish, run this command again when that is resolved, or use \"keyferry keys import-certificate\"", err)
+		return fmt.Errorf("the key was imported, but not its certificate: %w\n"+
+			"To finish, run this command again when that is resolved, or use \"keyferry keys import-certificate\"", err)
 	}
 	fmt.Fprintf(a.out, "Its certificate was imported, too.\n  Subject: %s, valid until %s\n", s.Chain[0].Subject, s.Chain[0].Until.Format("2006-01-02"))
 	for _, issuer := range s.Chain[1:] {

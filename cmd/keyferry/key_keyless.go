@@ -12,12 +12,11 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 )
 
-// keyless gets the certificates that belong to no key: those of one slot, or of all.
+// keyless returns the certificates that belong to no key, in one slot or in all.
 func (a *app) keyless(ctx context.Context, slot string) ([]keysync.KeylessCertificate, error) {
 	return api.ListKeylessCertificates.Call(ctx, a.client(), api.ListKeylessCertificatesRequest{Slot: slot})
 }
 
-// addKeyless appends those certificates to the table of keys, if there are any.
 func (a *app) addKeyless(ctx context.Context, slot string, why bool, row func(...any)) {
 	list, err := a.keyless(ctx, slot)
 	if api.CodeOf(err) == api.NotFound { // the daemon is older than this program

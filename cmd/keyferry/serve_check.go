@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// checkFlag gives the command serve its flag --check. path is the value of --config.
+// checkFlag adds --check to the serve command. path is the value of --config.
 func (a *app) checkFlag(serve *cobra.Command, path *string) *cobra.Command {
 	serve.Long += `
 
@@ -72,7 +72,8 @@ func checkTable(r preflight.Report, row func(...any)) {
 		}
 	}
 	row("")
-	row(fmt.Sprintf("%d ok, %d failed, %s, %d not checked.", r.Count(preflight.OK), r.Count(preflight.Failed), count(r.Count(preflight.Warning), "warning"), r.Count(preflight.Unchecked)))
+	row(fmt.Sprintf("%d ok, %d failed, %s, %d not checked.",
+		r.Count(preflight.OK), r.Count(preflight.Failed), count(r.Count(preflight.Warning), "warning"), r.Count(preflight.Unchecked)))
 }
 
 // findDaemon returns the process that listens on a socket.
@@ -108,7 +109,7 @@ func socketOwner(ctx context.Context, socket string) (*unix.Ucred, error) {
 	return unix.GetsockoptUcred(int(f.Fd()), unix.SOL_SOCKET, unix.SO_PEERCRED)
 }
 
-// checkWorkerCommand is the child that runs the checks as the user of the daemon.
+// checkWorkerCommand returns the child command that runs the checks as the daemon's user.
 func (a *app) checkWorkerCommand() *cobra.Command {
 	return &cobra.Command{Use: preflight.ChildCommand, Hidden: true, Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return preflight.Child(c.Context(), a.in, a.out) }}

@@ -21,7 +21,7 @@ the settings that need a restart. A wrong file changes nothing.
 "systemctl reload keyferry" and SIGHUP do the same, and write the result to the daemon's log.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cfg, _ := config.Read(config.DefaultPath) // the daemon says what is wrong with its file
+			cfg, _ := config.Read(config.DefaultPath) // the daemon reports errors in its file
 			socket, err := a.socketOf(c, cfg)
 			if err != nil {
 				return err

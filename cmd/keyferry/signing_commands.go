@@ -137,7 +137,8 @@ and not stored.`,
 	f.StringSliceVar(&n.Uses, "use", []string{cluster.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other")
 	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of an access token")
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
-	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute, fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 the default is %d", signing.DefaultPKCS11PerMinute))
+	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,
+		fmt.Sprintf("`requests` per minute that each node accepts; with --pkcs11 the default is %d", signing.DefaultPKCS11PerMinute))
 	f.BoolVar(&n.PKCS11, "pkcs11", false, "the program uses the PKCS#11 module on another machine")
 	f.StringSliceVar(&n.Rights, "rights", nil, rightsUsage+" (default: sign)")
 	c.MarkFlagRequired("slot")
@@ -170,7 +171,7 @@ func (a *app) showCredential(made api.AddSigningClientResponse, err error) error
 			row("Warning", w)
 		}
 	})
-	if err == nil && made.Waits != "" { // not done yet, so no success
+	if err == nil && made.Waits != "" { // still pending, so the command must not succeed
 		return errors.New(made.Waits)
 	}
 	return err

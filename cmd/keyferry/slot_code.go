@@ -10,7 +10,7 @@ import (
 	"golang.org/x/term"
 )
 
-// presentCode asks for the code that the token of a slot has.
+// presentCode prompts for the current code of a slot's token.
 func (a *app) presentCode(ctx context.Context, prompt, label string) ([]byte, error) {
 	return a.namedCode(prompt, func() (string, error) {
 		list, err := api.ListSlots.Call(ctx, a.client(), api.None{})
@@ -23,7 +23,7 @@ func (a *app) presentCode(ctx context.Context, prompt, label string) ([]byte, er
 	})
 }
 
-// tokenCode asks for the code of a token that is in no slot yet. Without a name it is one of the first module.
+// tokenCode prompts for the code of a token that is in no slot yet. An empty module means the first one.
 func (a *app) tokenCode(ctx context.Context, prompt, module string) ([]byte, error) {
 	return a.namedCode(prompt, func() (string, error) {
 		modules, err := api.ListLocalHSMs.Call(ctx, a.client(), api.None{})
@@ -36,8 +36,8 @@ func (a *app) tokenCode(ctx context.Context, prompt, module string) ([]byte, err
 	})
 }
 
-// namedCode asks for a code. On a terminal, the name that some begin with is asked for first, and is seen; a program writes the whole
-// code in a line.
+// namedCode prompts for a code that may begin with a name. On a terminal the name is entered first, with echo. A program writes the
+// whole code on one line.
 func (a *app) namedCode(prompt string, named func() (string, error)) ([]byte, error) {
 	begins := ""
 	f, ok := a.in.(*os.File)
@@ -60,7 +60,7 @@ func (a *app) namedCode(prompt string, named func() (string, error)) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	if _, err := hsm.NamedCode(begins, line, nil); err != nil { // before anybody types a password
+	if _, err := hsm.NamedCode(begins, line, nil); err != nil { // before the user types a password
 		return nil, err
 	}
 	password, err := a.secrets("Password")
@@ -71,7 +71,7 @@ func (a *app) namedCode(prompt string, named func() (string, error)) ([]byte, er
 	return hsm.NamedCode(begins, line, password[0])
 }
 
-// readLine reads no more than a line: what follows is for somebody else.
+// readLine reads one line without buffering, so that later reads get the rest.
 func readLine(f *os.File) (string, error) {
 	var line []byte
 	for one := make([]byte, 1); ; line = append(line, one[0]) {

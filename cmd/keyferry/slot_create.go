@@ -72,13 +72,14 @@ code people have elsewhere, or send the keys of an existing token to other nodes
 	c.Flags().StringVar(&n.Sync, "sync", "", "how keys of a new slot are synchronized: `automatic, approval or manual`")
 	c.Flags().StringVar(&n.Module, "module", "", "`name` of the PKCS#11 module (default: the first one)")
 	c.Flags().StringVar(&n.Serial, "serial", "", "use the existing token with this serial `number`")
-	c.Flags().BoolVar(&n.ReplaceCode, "replace-code", false, "with --serial and --mode generated: replace the current code, so that programs with it can no longer log in")
+	c.Flags().BoolVar(&n.ReplaceCode, "replace-code", false,
+		"with --serial and --mode generated: replace the current code, so that programs with it can no longer log in")
 	c.Flags().BoolVar(&n.OpenAlone, "open-alone", false, "with --mode generated: let this node alone open the slot, although people have its code on other nodes")
 	c.Flags().BoolVar(&n.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
 	return a.dataFlag(c)
 }
 
-// codeOfNewSlot finds the mode of a new slot where none was chosen, and asks for the code that it needs.
+// codeOfNewSlot determines the mode of a new slot if none was chosen, and prompts for the code that it needs.
 func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	back, err := api.PreviewSlot.Call(ctx, a.client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial})
 	if err != nil && api.CodeOf(err) != api.NotFound { // the daemon may not be restarted yet after an upgrade
@@ -102,7 +103,8 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 		}
 		lost, _ = slot.Vacancy(list.Node)
 		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == cluster.Shared {
-			return fmt.Errorf("custodians share the code of slot %q on other nodes: create it here with \"--mode manual\" and a code that you choose, then set the custodians again with \"keyferry slots custody %s …\", so that they take over this token, too", n.Label, n.Label)
+			return fmt.Errorf("custodians share the code of slot %q on other nodes: create it here with \"--mode manual\" and a code that you choose, "+
+				"then set the custodians again with \"keyferry slots custody %s …\", so that they take over this token, too", n.Label, n.Label)
 		}
 	}
 	switch {
@@ -131,7 +133,7 @@ func (a *app) codeOfNewSlot(ctx context.Context, n *slots.NewSlot) error {
 	return nil
 }
 
-// tellTravel says how the keys of a token that was taken travel, and what changes that.
+// tellTravel prints how the keys of an adopted token are synchronized, and how to change that.
 func (a *app) tellTravel(ctx context.Context, label string) error {
 	p, err := api.GetSyncPolicy.Call(ctx, a.client(), api.SlotRef{Slot: label})
 	if err != nil || p.Mode == cluster.Automatic {
@@ -141,8 +143,8 @@ func (a *app) tellTravel(ctx context.Context, label string) error {
 	return err
 }
 
-// confirmed sends a request. Where that is refused until its author has confirmed something, it asks and sends it again. fields are
-// those of the request which say so; flag is the one on the command line, for each its own when empty.
+// confirmed sends a request. If it needs confirmation, it prompts the user and sends it again. fields are the confirmation fields of
+// the request. flag is the flag that confirms them; if it is empty, each field has its own.
 func confirmed[T any](a *app, fields map[string]*bool, flag string, send func() (T, error)) (T, error) {
 	for {
 		v, err := send()

@@ -42,7 +42,7 @@ As long as no level is set, keys are copied to all tokens.`,
 			if err != nil {
 				return err
 			}
-			for _, name := range strings.Split(nodes, ",") { // without --node: one without a name, which is this one
+			for _, name := range strings.Split(nodes, ",") { // without --node, one empty name, which means this node
 				q := api.SetLevelRequest{SlotRef: slotRef(args), Node: name, Level: level}
 				if _, err := api.SetLevel.Call(c.Context(), a.client(), q); err != nil {
 					return err

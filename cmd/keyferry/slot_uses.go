@@ -59,7 +59,7 @@ use the token through PKCS#11 are not restricted.
 	return a.dataFlag(c)
 }
 
-// listed are the parts of a list with commas, without empty ones.
+// listed splits a comma-separated list, and drops empty items.
 func listed(s string) []string {
 	list := []string{}
 	for part := range strings.SplitSeq(s, ",") {

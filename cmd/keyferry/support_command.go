@@ -39,7 +39,7 @@ The file contains no keys, codes, passwords or tokens. It does contain the names
 keys and people, so read it before you send it. Nothing is sent anywhere.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cfg, _ := config.Read(o.config) // the bundle says what is wrong with the file
+			cfg, _ := config.Read(o.config) // the bundle reports errors in the file
 			socket, err := a.socketOf(c, cfg)
 			if err != nil {
 				return err
@@ -81,10 +81,12 @@ func (a *app) writeBundle(ctx context.Context, o bundleOptions) error {
 func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
 	cfg, redacted, err := redactedConfig(o.config, b.Filter)
 	daemon := api.NewSocketClient(o.socket)
-	b.Add("versions.txt", "the program, the system and the libraries of modules", func() (string, error) { return support.Versions(ctx, version(), cfg.Modules), nil })
+	b.Add("versions.txt", "the program, the system and the libraries of modules",
+		func() (string, error) { return support.Versions(ctx, version(), cfg.Modules), nil })
 	b.Add("configuration.toml", "the configuration file with its defaults, without secrets", func() (string, error) { return redacted, err })
 	b.Add("status.json", "state and problems, as keyferry status shows them", func() (string, error) { return askJSON(ctx, daemon, api.GetStatus.Operation) })
-	b.Add("modules.json", "versions, tokens and self-tests of the running modules", func() (string, error) { return askJSON(ctx, daemon, api.ListLocalHSMs.Operation) })
+	b.Add("modules.json", "versions, tokens and self-tests of the running modules",
+		func() (string, error) { return askJSON(ctx, daemon, api.ListLocalHSMs.Operation) })
 	b.Add("unit.txt", "the systemd unit and its drop-ins, without secrets", func() (string, error) { return support.UnitFiles(b.Filter) })
 	b.Add("unit-state.txt", "the state of the unit", func() (string, error) { return support.UnitState(ctx) })
 	b.Add("daemon.log", "the last lines of the log of the running daemon, from its memory", func() (string, error) {
@@ -107,14 +109,14 @@ func collect(ctx context.Context, b *support.Bundle, o bundleOptions) {
 			return "", err
 		}
 		out, err := support.Run(ctx, self, "serve", "--check", "--config", o.config)
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() { // it has found something, which is a result
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() { // findings are a result, not a failure
 			return out + err.Error(), nil
 		}
 		return out, err
 	})
 }
 
-// redactedConfig reads the configuration, and tells the filter what it hides. Of a broken file, every value counts as a secret.
+// redactedConfig reads the configuration, and adds its secrets to the filter. In a malformed file, every value counts as a secret.
 func redactedConfig(path string, filter *support.Filter) (cfg config.File, redacted string, err error) {
 	cfg, err = config.Read(path)
 	if err != nil {
@@ -133,14 +135,14 @@ func redactedConfig(path string, filter *support.Filter) (cfg config.File, redac
 	return cfg, string(shown), err
 }
 
-// askBriefly does not wait long for a daemon that hangs.
+// askBriefly calls an operation with a short timeout, because the daemon may hang.
 func askBriefly[T any](ctx context.Context, c *api.Client, op api.Op[api.None, T]) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	return op.Call(ctx, c, api.None{})
 }
 
-// askJSON keeps all fields of an answer, also those that only the daemon's version has.
+// askJSON returns a response with all its fields, including those that only the daemon's version has.
 func askJSON(ctx context.Context, c *api.Client, op *api.Operation) (string, error) {
 	raw, err := askBriefly(ctx, c, api.Op[api.None, json.RawMessage]{Operation: op})
 	if err != nil {

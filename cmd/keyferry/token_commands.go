@@ -70,7 +70,7 @@ approval, the command fails after that, and the secret works once the request is
 			if q.Days < 1 || q.Days > authn.MaxTokenDays {
 				return fmt.Errorf("--days must be from 1 to %d", authn.MaxTokenDays)
 			}
-			if a.format != "table" && a.format != "json" { // now, or the secret would be lost
+			if a.format != "table" && a.format != "json" { // checked first, or the secret would be lost
 				return fmt.Errorf("-o must be table or json, not %q", a.format)
 			}
 			made, err := a.createToken(c.Context(), q, file)
@@ -130,7 +130,7 @@ func (a *app) showNewToken(made api.CreateTokenResponse) error {
 	if err != nil {
 		return err
 	}
-	if made.Waits != "" { // not done yet, so no success
+	if made.Waits != "" { // still pending, so the command must not succeed
 		return fmt.Errorf("keep the secret of the API token %s, which does not work yet: %s", made.ID, made.Waits)
 	}
 	_, err = fmt.Fprintf(a.err, "Created the API token %s with the roles %s, valid until %s.\n",

@@ -7,7 +7,7 @@ type Change struct {
 	Grant
 	Was *Grant `json:"was,omitempty"` // the narrower grant; nil if there was none
 
-	Key  string `json:"key,omitempty"`  // fingerprint; empty if the change is about all keys that are in the slot or come there
+	Key  string `json:"key,omitempty"`  // fingerprint; empty if the change is about all keys that are in the slot now or later
 	From string `json:"from,omitempty"` // label of the slot that the keys come from; empty if they stay where they are
 
 	NewToken bool `json:"-"` // the grant is about a token that did not have the keys
@@ -23,14 +23,14 @@ func (c Change) Eased() bool {
 	return c.Was.covers(g)
 }
 
-// holder identifies whom a grant is for. It leaves out the slot, so that the grants of two slots can be compared.
+// holder identifies the subject of a grant. It omits the slot, so that the grants of two slots can be compared.
 type holder struct {
 	way               Way
 	name, node, token string
 }
 
 func (g Grant) holder() holder {
-	if g.Way == Node { // root does not care which token it is
+	if g.Way == Node { // root can use any token of the node
 		return holder{way: Node, node: g.Node}
 	}
 	return holder{g.Way, g.Name, g.Node, g.Token}

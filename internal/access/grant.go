@@ -5,7 +5,7 @@ package access
 
 import "time"
 
-// A Way is how somebody reaches keys, or a limit that applies to everybody. The names are in the API.
+// A Way is a kind of access to keys, or a limit that applies to all access. The names are part of the API.
 type Way string
 
 // Ways to reach keys.
@@ -39,7 +39,7 @@ const (
 	Level    Way = "level"    // the keys are on a token of the security level Name; "0" is a token without one
 )
 
-// IsLimit reports whether w describes a limit, and not somebody who has access.
+// IsLimit reports whether w describes a limit, rather than a holder of access.
 func (w Way) IsLimit() bool {
 	return w == Accounts || w == Use || w == Travel || w == Purpose || w == Level
 }
@@ -64,7 +64,7 @@ type Grant struct {
 
 	Cards bool `json:"cards,omitempty"` // each of the custodians needs a smart card
 
-	// Terms is everything else that decides who is behind the grant: a credential, the owner of a file. It is only compared.
+	// Terms holds everything else that identifies the holder, such as a credential or a file's owner. It is only compared.
 	Terms string `json:"-"`
 
 	Barred    bool `json:"-"`                    // the account has the role, but the slot does not admit it

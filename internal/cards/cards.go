@@ -1,5 +1,5 @@
-// Package cards uses smart cards in the readers of a node for people in the console. It decides who may enter a PIN for which card,
-// and records each attempt before it is made: wrong PINs use up a card's tries, and the person need not be near the reader.
+// Package cards uses smart cards in the readers of a node for users of the console. It decides who may enter a PIN for which card, and
+// records each attempt before it is made: wrong PINs use up a card's tries, and the user need not be near the reader.
 package cards
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/custody"
 )
 
-// Readers are those of a node: see cardworker.Readers.
+// Readers gives access to the card readers of a node; see cardworker.Readers.
 type Readers interface {
 	Cards(ctx context.Context) ([]reader.Card, error)
 	Answer(ctx context.Context, point, pin []byte, request card.Asked) (string, error)
@@ -115,7 +115,7 @@ func (c *Cards) mayUse(s *cluster.State, actor cluster.Actor, k custody.Card, as
 	return nil
 }
 
-// Answer has the card with a public key answer a request of the actor. It clears the PIN, which is empty for a PIN pad.
+// Answer answers the actor's request with the card that has a public key. It clears the PIN, which is empty for a PIN pad.
 func (c *Cards) Answer(ctx context.Context, actor cluster.Actor, asked card.Asked, point, pin []byte) (answer string, err error) {
 	defer clear(pin)
 	err = c.do(ctx, acts.Act{Actor: actor, Name: "card.answer", Detail: "; request number " + asked.Number()}, point, &asked, func() error {
@@ -132,9 +132,9 @@ func (c *Cards) ChangePIN(ctx context.Context, actor cluster.Actor, point, old, 
 	return c.do(ctx, acts.Act{Actor: actor, Name: "card.pin"}, point, nil, func() error { return c.readers.ChangePIN(ctx, point, old, next) })
 }
 
-// do authorizes and records an operation, also without a majority. The errors of cards are for the person who asked.
+// do authorizes and records an operation, also without a majority. Card errors are shown to the actor.
 func (c *Cards) do(ctx context.Context, act acts.Act, point []byte, asked *card.Asked, f func() error) error {
-	// The card is judged as a whole: another of its keys must not be a way to its PIN.
+	// The card is checked as a whole, so that another of its keys gives no access to its PIN.
 	cards, err := c.Inserted(ctx, act.Actor, asked)
 	if err != nil {
 		return err

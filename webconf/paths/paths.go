@@ -1,4 +1,4 @@
-// Package paths has the addresses of the pages that belong to one thing: a slot, a key, a person.
+// Package paths has the addresses of the pages that belong to one thing: a slot, a key, an account.
 package paths
 
 import (
@@ -56,7 +56,7 @@ func Application(name string) string { return "/applications/" + url.PathEscape(
 
 func SigningClient(name string) string { return "/signing-clients/" + url.PathEscape(name) }
 
-// Module is the page of a PKCS#11 module that people have registered.
+// Module is the page of a registered PKCS#11 module.
 func Module(name string) string { return "/hsm/modules/" + url.PathEscape(name) }
 
 // Node is the page of a node of the cluster.
@@ -74,7 +74,7 @@ func Login(name string) string { return Person(name) + "/login" }
 
 func Chain(name string) string { return "/identity/nodes/" + url.PathEscape(name) + "/chain.pem" }
 
-// IdentityKey is where the identity key of a node with a thumbprint is, which the node may have replaced since.
+// IdentityKey is the page of a node's identity key with a thumbprint. The node may have replaced that key since.
 func IdentityKey(node, kid string) string {
 	return "/cluster/nodes/" + url.PathEscape(node) + "/identity.jwk?kid=" + url.QueryEscape(kid)
 }
@@ -95,7 +95,7 @@ const (
 
 func Drill(id string) string { return Drills + "/" + url.PathEscape(id) }
 
-// Functions are what templates can call of this package.
+// Functions holds the functions of this package that templates can call.
 var Functions = template.FuncMap{
 	"on":              On,
 	"chainPath":       Chain,

@@ -21,7 +21,7 @@ type Answer struct {
 	Sections []Section `json:"sections"`
 	Unknown  []string  `json:"unknown"` // what Keyferry cannot know
 
-	Grants []access.Grant `json:"grants"` // what the sections are made of
+	Grants []access.Grant `json:"grants"` // the grants from which the sections are derived
 }
 
 // OnRemovedTokens reports whether the answer lists tokens that are in no slot.
@@ -29,7 +29,7 @@ func (a Answer) OnRemovedTokens() bool {
 	return slices.ContainsFunc(a.Grants, func(g access.Grant) bool { return g.Removed && g.Node != "" && g.NowIn == "" && !g.ViaEscrow })
 }
 
-// A Moment is what a node knows when it is asked.
+// A Moment is the state from which a node answers.
 type Moment struct {
 	State   *cluster.State
 	Now     time.Time
@@ -68,11 +68,12 @@ func (m Moment) Slot(label string) Answer {
 		notes[programs] = "A signing client may be limited to some of the keys."
 	}
 	a := m.answer(label, wording{keys: "the keys"}, grants, notes)
-	a.Summary = intro + "Anyone who can log in to a token can also take a copy of its extractable keys. A key may be in other slots, too: the answer for that key includes them."
+	a.Summary = intro + "Anyone who can log in to a token can also take a copy of its extractable keys. " +
+		"A key may be in other slots, too: the answer for that key includes them."
 	return a
 }
 
-// escrowOf returns who can reach the keys of a slot that are in escrow. One key stands for all with its master escrow key.
+// escrowOf returns the grants for the escrowed keys of a slot. One key represents all that share its master escrow key.
 func (m Moment) escrowOf(label string) (grants []access.Grant) {
 	byMaster := map[string]string{}
 	for fp, e := range m.State.Escrow.Keys {
@@ -160,12 +161,14 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 		}
 		s.add(h, p, names...)
 	}
-	s.add(codes, phrase{who: "Programs and people who had a code earlier", how: "Keep it until it is replaced, even if the application or account was removed." + m.replaced(grants)})
+	s.add(codes, phrase{who: "Programs and people who had a code earlier",
+		how: "Keep it until it is replaced, even if the application or account was removed." + m.replaced(grants)})
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. By taking the node over, root can also act and approve as any account, " +
 		"unless approvals are signed with passkeys."})
 	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
 	notes[lost] = "They may still have their keys. Each is listed until a new token takes its place."
-	return Answer{Slot: label, Warning: notEnforced(m.State), Enforced: m.State.ComparesAccess(), Sections: s.written(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
+	return Answer{Slot: label, Warning: notEnforced(m.State), Enforced: m.State.ComparesAccess(),
+		Sections: s.written(notes), Unknown: m.unknown(grants), Grants: append([]access.Grant{}, grants...)}
 }
 
 // headingOf returns the section for a grant in an answer about the slot with a label; false if it would add nothing there.
@@ -173,7 +176,7 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 	switch {
 	case g.Way == access.Copy: // the limits say that keys are copied, and the tokens are listed
 		return heading{}, false
-	case g.Way == access.Node && g.Removed: // no node opens it any more, so only those count who have its code
+	case g.Way == access.Node && g.Removed: // no node opens it any more, so only holders of its code have access
 		return heading{}, false
 	case g.NowIn == label: // it is listed as a token of this slot
 		return heading{}, false
@@ -201,7 +204,7 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 	return programs, true
 }
 
-// condition returns a further sentence about the token of a grant, if it is not open and in sight.
+// condition returns an additional sentence about the token of a grant, unless it is open and reachable.
 func (m Moment) condition(g access.Grant) string {
 	switch {
 	case g.Lacks && g.ViaEscrow:
@@ -216,7 +219,7 @@ func (m Moment) condition(g access.Grant) string {
 	return ""
 }
 
-// replaced returns a further sentence that says when the codes of the current tokens among some grants were last replaced.
+// replaced returns an additional sentence on when the codes of the current tokens in grants were last replaced.
 func (m Moment) replaced(grants []access.Grant) string {
 	tokens := slices.DeleteFunc(slices.Clone(grants), func(g access.Grant) bool { return g.Way != access.Node || g.Removed || g.Lacks })
 	if len(tokens) == 0 {
@@ -257,5 +260,6 @@ func (m Moment) strayCards(g access.Grant) string {
 	if len(stray) == 0 {
 		return ""
 	}
-	return " A smart card that is no longer theirs still has a share (" + strings.Join(stray, ", ") + "): outside Keyferry, anyone with it and its PIN counts as one of them."
+	return " A smart card that is no longer theirs still has a share (" + strings.Join(stray, ", ") +
+		"): outside Keyferry, anyone with it and its PIN counts as one of them."
 }

@@ -17,10 +17,10 @@ type Outlook struct {
 	Warning  string    `json:"warning,omitempty"`
 	Sections []Section `json:"sections"` // one for each set of keys
 
-	Changes []access.Change `json:"changes"` // what the sections are made of
+	Changes []access.Change `json:"changes"` // the changes from which the sections are derived
 }
 
-// Request returns the outlook of a request that waits.
+// Request returns the outlook of a pending request.
 func Request(s *cluster.State, a cluster.Approval) Outlook {
 	changes, label := s.AccessChanges(a), keyLabels(s, a)
 	// A change of an account is one for each slot, so the slots are collected first.
@@ -61,7 +61,7 @@ func sendsKeys(a cluster.Approval) bool {
 	return slices.Contains([]string{"sync.build", "sync.release", "keys.restore", "backup.restore", "escrow.recover"}, a.Act)
 }
 
-// summary names the first who gains access. While nodes are being upgraded, acts do not say enough to conclude that nobody does.
+// summary names the first holder that gains access. During an upgrade, acts carry too little to conclude that there is none.
 func (o Outlook) summary() string {
 	lines := 0
 	for _, sec := range o.Sections {
@@ -137,7 +137,7 @@ func whichKeys(s *cluster.State, slots []string, key, from string) string {
 	return "Keys in " + where
 }
 
-// keyLabels returns how to name the key of a change.
+// keyLabels returns a function that names the key of a change.
 func keyLabels(s *cluster.State, a cluster.Approval) func(access.Change) string {
 	var named []cluster.ActKey
 	if act, ok := a.Asks().(*cluster.BeginAct); ok {

@@ -10,9 +10,10 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
-// What an action does to the guards of keys that a comparison of grants does not show.
+// This file describes effects on the guards of keys that a comparison of grants does not show.
 
-// forgetting adds what a request to forget a slot gives up. Nobody gains access at once, but later returns are compared with nothing.
+// forgetting adds the guards that are lost if a slot is forgotten. No one gains access at once, but a token that returns later is
+// compared with nothing.
 func forgetting(sh *sheet, s *cluster.State, a cluster.Approval) {
 	c, forgets := a.Asks().(*cluster.ForgetSlot)
 	if !forgets {
@@ -36,7 +37,8 @@ func forgetting(sh *sheet, s *cluster.State, a cluster.Approval) {
 		}
 		for _, fp := range slices.Sorted(maps.Keys(slot.Former.Keys)) {
 			if k := slot.Former.Keys[fp]; k.Use != "" {
-				sh.add(h, phrase{who: "Given up: the purpose of %s", noun: "key", how: "The purpose was " + purposeWords[k.Use] + "."}, cmp.Or(k.Label, fmt.Sprintf("%.16s", fp)))
+				sh.add(h, phrase{who: "Given up: the purpose of %s", noun: "key", how: "The purpose was " + purposeWords[k.Use] + "."},
+					cmp.Or(k.Label, fmt.Sprintf("%.16s", fp)))
 			}
 		}
 	}
@@ -52,7 +54,6 @@ func remembered(s *cluster.State, label string) (list []cluster.Slot) {
 	return append(list, s.Slots[label])
 }
 
-// partition names the uses and accounts of a slot.
 func partition(p cluster.Partition) string {
 	var uses []string
 	for _, use := range p.Uses {
@@ -65,7 +66,7 @@ func partition(p cluster.Partition) string {
 	return "Uses: " + cmp.Or(text.And(uses), "none") + ". Accounts: " + accounts + "."
 }
 
-// TakesOver says that a slot gets the uses and accounts of the slot that keys come from; empty if it does not.
+// TakesOver returns a sentence if a slot inherits the uses and accounts of the slot that keys come from, and otherwise "".
 func TakesOver(before, after cluster.Slot) string {
 	if before.Partition.Version > 0 || after.Partition.Version == 0 {
 		return ""

@@ -11,33 +11,33 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
-// A Section is some lines under one heading.
+// A Section is a group of lines under one heading.
 type Section struct {
 	Title string `json:"title"`
 	Lines []Line `json:"lines"`
-	Note  string `json:"note,omitempty"` // about all of them
+	Note  string `json:"note,omitempty"` // applies to all lines
 }
 
-// A Line is everybody who has access in the same way.
+// A Line lists all who have access in the same way.
 type Line struct {
 	Who    string   `json:"who"`
 	How    string   `json:"how"`
 	Before string   `json:"before,omitempty"` // in a change: the narrower access that it replaces
-	Names  []string `json:"names,omitempty"`  // where Who only counts them
+	Names  []string `json:"names,omitempty"`  // set if Who only counts them
 }
 
-// mostNames is how many names a sentence has. More are counted.
+// mostNames limits the names in a sentence. Beyond it, they are counted.
 const mostNames = 6
 
 // A phrase is a line without its names. Grants with equal phrases share a line.
 type phrase struct {
 	who    string // has %s for the names
-	noun   string // counts them
+	noun   string // used to count them
 	how    string
 	before string
 }
 
-// A sheet collects names by section and phrase, in the order in which those first come.
+// A sheet collects names by section and phrase, in the order in which those first appear.
 type sheet struct {
 	sections []*section
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
-// wording is what the sentence for a grant depends on besides the grant.
+// wording holds the properties of a key that affect the sentence for a grant.
 type wording struct {
 	keys   string // "the key" or "the keys"
 	secret bool   // it is a secret key, which signs no certificates
-	stays  bool   // no token lets it out, so new backups lack it
+	stays  bool   // no token exports it, so new backups lack it
 }
 
 // say returns the phrase for a grant, and the names that it adds to the line.
@@ -47,7 +47,8 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 	switch g.Way {
 	case access.Role:
 		if g.Barred {
-			return phrase{who: "As crypto officer, once the slot admits them: %s", noun: "account", how: "Have the role for the slot. Only its list of accounts keeps them out."}, name
+			return phrase{who: "As crypto officer, once the slot admits them: %s", noun: "account",
+				how: "Have the role for the slot. Only its list of accounts keeps them out."}, name
 		}
 		how := "Can work with " + w.keys + " through Keyferry."
 		if !w.secret {
@@ -72,28 +73,33 @@ func (w wording) granted(g access.Grant, use string) (phrase, []string) {
 		}
 		return phrase{who: together(g), noun: "custodian", how: "Can rebuild the shared code" + rebuilding(g) + ", and " + use + " with it."}, g.Members
 	case access.Copy:
-		return phrase{who: "Synchronization to %s", noun: "node", how: "Keys that can leave their HSM are copied there automatically from " + nodes(g.Members) + "."}, node
+		return phrase{who: "Synchronization to %s", noun: "node",
+			how: "Keys that can leave their HSM are copied there automatically from " + nodes(g.Members) + "."}, node
 	case access.App:
-		return phrase{who: "As application: %s", noun: "application", how: "Gets the code on " + nodes(g.Members) + " if it is a generated one, and can " + use + " with it."}, name
+		return phrase{who: "As application: %s", noun: "application",
+			how: "Gets the code on " + nodes(g.Members) + " if it is a generated one, and can " + use + " with it."}, name
 	case access.AppManual:
-		return phrase{who: "As application: %s", noun: "application", how: "Gets the code on " + nodes(g.Members) + ", even one that people enter, and can " + use + " with it."}, name
+		return phrase{who: "As application: %s", noun: "application",
+			how: "Gets the code on " + nodes(g.Members) + ", even one that people enter, and can " + use + " with it."}, name
 	case access.Client:
 		return phrase{who: "As signing client: %s", noun: "client", how: "Can " + clientRights(g.Rights) + ", without approval, on nodes where the slot is open."},
 			[]string{g.Name + " (until " + g.Until.UTC().Format(time.DateOnly) + ")"}
 	case access.RecoveryCode:
-		return phrase{who: "Anyone with the recovery code (check value %s)", how: "Can read the codes that nodes store from a backup, and " + use + " on those tokens."}, name
+		return phrase{who: "Anyone with the recovery code (check value %s)",
+			how: "Can read the codes that nodes store from a backup, and " + use + " on those tokens."}, name
 	case access.BackupKey:
-		return phrase{who: "Anyone with the recovery code (check value %s)", how: restore + " alone and on any HSM. Can read the codes that nodes store from any backup."}, name
+		return phrase{who: "Anyone with the recovery code (check value %s)",
+			how: restore + " alone and on any HSM. Can read the codes that nodes store from any backup."}, name
 	case access.Cards:
 		return phrase{who: fmt.Sprintf("Any %d of the smart cards of %%s", g.Together), noun: "holder",
-			how: restore + " on any HSM, together with the recovery code. Backups from before these cards were chosen still open as they did then, possibly with the recovery code alone."}, g.Members
+			how: restore + " on any HSM, together with the recovery code. " +
+				"Backups from before these cards were chosen still open as they did then, possibly with the recovery code alone."}, g.Members
 	case access.Escrow:
 		return escrow(g)
 	}
 	return limit(g)
 }
 
-// clientRights says what a signing client can do.
 func clientRights(rights []string) string {
 	var can []string
 	for _, right := range (cluster.SigningClient{Rights: rights}).Granted() {
@@ -122,7 +128,6 @@ func (w wording) apiToken(g access.Grant) (phrase, []string) {
 	return p, names
 }
 
-// rebuilding says how custodians rebuild a code.
 func rebuilding(g access.Grant) (how string) {
 	if g.Together > 1 {
 		how = " together"
@@ -133,7 +138,7 @@ func rebuilding(g access.Grant) (how string) {
 	return how
 }
 
-// together is who must act together, with %s for the members.
+// together describes who must act together, with %s for the members.
 func together(g access.Grant) string {
 	if len(g.Members) == 1 && g.Way == access.Custodians {
 		return "%s"
@@ -150,12 +155,13 @@ func escrow(g access.Grant) (phrase, []string) {
 	case g.Approvals == 0:
 		return phrase{who: "Nobody can request a recovery yet", how: kept + " A security officer first has to set a policy that says who approves one."}, nil
 	case len(g.Members) < g.Approvals:
-		return phrase{who: "Too few people can approve a recovery", how: fmt.Sprintf("%s A recovery needs %s, and %d can be given.", kept, approvals(g.Approvals), len(g.Members))}, nil
+		return phrase{who: "Too few people can approve a recovery",
+			how: fmt.Sprintf("%s A recovery needs %s, and %d can be given.", kept, approvals(g.Approvals), len(g.Members))}, nil
 	}
 	return phrase{who: fmt.Sprintf("An officer, approved by %d of %%s", g.Approvals), noun: "account", how: "Can recover the copy into a slot. " + kept}, g.Members
 }
 
-// removedToken describes a token that has left its slot. Keyferry no longer sees it, so this is what was true then.
+// removedToken describes a token as it was when it left its slot, since Keyferry no longer sees it.
 func removedToken(g access.Grant, use string) (phrase, []string) {
 	if g.NowIn != "" {
 		return phrase{who: "The token on %s", noun: "node", how: "Is now in slot " + g.NowIn + ", whose guards apply to it."}, []string{g.Node + " (" + g.Token + ")"}
@@ -189,7 +195,7 @@ var (
 	purposeWords = map[string]string{cluster.UseCA: "CA", cluster.UseOCSP: "OCSP responder", cluster.UseOther: "other purposes"}
 )
 
-// limit describes what applies to everybody who has access. A way that has no sentence is shown by its name, never left out.
+// limit describes a limit on all access. A way without a sentence is shown by its name, never omitted.
 func limit(g access.Grant) (phrase, []string) {
 	switch g.Way {
 	case access.Accounts:
@@ -198,9 +204,11 @@ func limit(g access.Grant) (phrase, []string) {
 		}
 		return phrase{who: "Accounts: %s", noun: "account", how: "The slot admits only these as crypto officers."}, g.Members
 	case access.Use:
-		return phrase{who: "Allowed uses: %s", how: "Keyferry refuses other uses. Programs that have the code are not limited."}, []string{cmp.Or(useWords[g.Name], g.Name)}
+		return phrase{who: "Allowed uses: %s", how: "Keyferry refuses other uses. Programs that have the code are not limited."},
+			[]string{cmp.Or(useWords[g.Name], g.Name)}
 	case access.Travel:
-		return phrase{who: "Copied automatically: %s keys", how: "Between the tokens of the slot on " + nodes(g.Members) + ", without approval, if they can leave their HSM."}, []string{g.Name}
+		return phrase{who: "Copied automatically: %s keys",
+			how: "Between the tokens of the slot on " + nodes(g.Members) + ", without approval, if they can leave their HSM."}, []string{g.Name}
 	case access.Purpose:
 		return phrase{who: "Purpose: %s", how: "Signing clients for this purpose can be given the key."}, []string{cmp.Or(purposeWords[g.Name], g.Name)}
 	case access.Level:

@@ -18,12 +18,14 @@ func (m Moment) unknown(grants []access.Grant) []string {
 	if has(grants, access.App) || has(grants, access.Client) {
 		list = append(list, "Who controls a program, or has copied its code or credential.")
 	}
-	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that Keyferry does not remember.", "Who administers the HSMs, and what their own tools allow.")
+	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that Keyferry does not remember.",
+		"Who administers the HSMs, and what their own tools allow.")
 	if has(grants, access.RecoveryCode) {
 		list = append(list, "Who has seen the recovery code. Earlier recovery codes and smart cards still open the backups of their time.")
 	}
 	if r := m.State.Backup.After; r != nil {
-		list = append(list, "Who has the tokens from before the restore on "+r.Time.UTC().Format(time.DateOnly)+". They may still have their keys, even where new tokens have replaced them.")
+		list = append(list, "Who has the tokens from before the restore on "+r.Time.UTC().Format(time.DateOnly)+
+			". They may still have their keys, even where new tokens have replaced them.")
 	}
 	stale := map[string]bool{}
 	for _, g := range grants {
@@ -41,7 +43,7 @@ func has(grants []access.Grant, way access.Way) bool {
 	return slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Way == way })
 }
 
-// notEnforced warns while some member is too old to compare access.
+// notEnforced returns a warning while a member is too old to compare access.
 func notEnforced(s *cluster.State) string {
 	if s.ComparesAccess() {
 		return ""
@@ -50,7 +52,7 @@ func notEnforced(s *cluster.State) string {
 		"Only the policies on known actions apply, so access can grow in other ways."
 }
 
-// copies is what nodes report about a key, in any slot.
+// copies summarizes the nodes' reports on a key, in all slots.
 type copies struct {
 	secret      bool
 	holders     []string // nodes, in order
@@ -81,7 +83,7 @@ func copiesOf(s *cluster.State, fp string) (c copies) {
 	return c
 }
 
-// stays reports whether tokens have the key, and none lets it out.
+// stays reports whether tokens have the key, and none can export it.
 func (c copies) stays() bool { return len(c.holders) > 0 && len(c.extractable) == 0 }
 
 // summary says whether those who can use the key can obtain it, too.

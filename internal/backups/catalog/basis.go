@@ -17,7 +17,7 @@ import (
 
 // A backup is compared with the cluster by three digests: what opens it, the guards in it, and the codes of its node.
 
-// Opens is the digest of the recovery code and the backup key that new backups need.
+// Opens returns the digest of the recovery code and the backup key that new backups need.
 func Opens(s *cluster.State) string {
 	if s.Backup.Cards.Need > 0 {
 		return opens(s.Backup.Code.Digest(), s.Backup.Cards.Lock)
@@ -48,7 +48,7 @@ func Possible(s *cluster.State) bool {
 	return s.Backup.Code.Digest() != "" && s.Backup.Code.Owner == cluster.CertificateHash(s.Cluster.Owner)
 }
 
-// Guards is the digest of what a restore must not bring back in an older form: who may do what, and how slots are protected.
+// Guards returns the digest of the settings that a restore must not roll back: permissions and the protection of slots.
 func Guards(s *cluster.State) string {
 	d := newDigest()
 	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
@@ -102,8 +102,8 @@ func Guards(s *cluster.State) string {
 	return d.String()
 }
 
-// Codes is the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that, so
-// a backup never has an older one than the state in it says.
+// Codes returns the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that,
+// so a backup never has an older one than the state in it says.
 func Codes(s *cluster.State, node string) string {
 	d := newDigest()
 	d.line("admin %q %q", s.Nodes[node].Serial, s.Nodes[node].Key)

@@ -11,15 +11,15 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 )
 
-// A Cache judges the keys of one state after another, and reads only the copies that have changed. The zero Cache is ready to use.
-// It is not safe for concurrent use, but its results are.
+// A Cache evaluates the keys of successive states, and reads only the copies that have changed. The zero Cache is ready to use. It is
+// not safe for concurrent use, but its results are.
 type Cache struct {
 	tables map[string]*keycache.Table[subject] // by slot
 	state  *cluster.State
 	keys   []Key
 }
 
-// OfKeys judges all keys. Callers must not change the result.
+// OfKeys evaluates all keys. Callers must not change the result.
 func (c *Cache) OfKeys(s *cluster.State) []Key {
 	old := c.state
 	if c.state = s; old != nil && sameInputs(s, old) {
@@ -43,7 +43,7 @@ func sameInputs(a, b *cluster.State) bool {
 		Opens(a) == Opens(b) && Possible(a) == Possible(b) && a.Backup.Code.Set.Equal(b.Backup.Code.Set) && a.Backup.Cards.Set.Equal(b.Backup.Cards.Set)
 }
 
-// A subject is a key as its copies show it.
+// A subject summarizes the copies of one key.
 type subject struct {
 	fingerprint string
 	mark        keyID
@@ -53,7 +53,7 @@ type subject struct {
 	current     []edition // of the copies that are like the latest
 }
 
-// A form is how a key is stored on some nodes.
+// A form holds the stored attributes of a key on one or more nodes.
 type form struct {
 	stored, use string
 	certs       cluster.Certs

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A Record is what a node knows of one of its backups at one destination.
+// A Record describes one of a node's backups at one destination.
 type Record struct {
 	Target  string    `json:"target"`
 	File    string    `json:"file"`
@@ -26,7 +26,7 @@ type Record struct {
 	Keys    map[string]Keys `json:"keys,omitempty"`    // by slot
 	Partial bool            `json:"partial,omitempty"` // it has more keys than are known
 
-	Automatic bool      `json:"automatic,omitempty"` // a change caused it, not the schedule or a person
+	Automatic bool      `json:"automatic,omitempty"` // triggered by a change, not by the schedule or a user
 	Local     bool      `json:"local,omitempty"`     // it is on the machine of the node
 	Read      time.Time `json:"read"`                // when it was last read as a whole
 	Absent    bool      `json:"absent,omitempty"`    // the destination does not have it, or has other bytes
@@ -70,7 +70,7 @@ func (r Record) count() (keys int) {
 	return keys
 }
 
-// FailedAfter returns what Failed is after some drills, the newest last. Only a drill of all keys makes up for one that has failed.
+// FailedAfter returns the value of Failed after drills, which are ordered oldest first. Only a drill of all keys clears a failure.
 func (r Record) FailedAfter(drills []cluster.Drill) bool {
 	failed := r.Failed
 	for _, d := range drills {
@@ -81,13 +81,13 @@ func (r Record) FailedAfter(drills []cluster.Drill) bool {
 	return failed
 }
 
-// usable reports whether the backup is there, and opens with what people have now.
+// usable reports whether the backup exists, and opens with the current recovery code and backup key.
 func (r Record) usable(opens string) bool { return r.Opens == opens && !r.Absent && !r.Failed }
 
-// A Catalog is the records of a node, the newest first.
+// A Catalog holds the records of a node, the newest first.
 type Catalog []Record
 
-// NewCatalog sorts records.
+// NewCatalog returns a catalog of records, sorted.
 func NewCatalog(records []Record) Catalog {
 	slices.SortStableFunc(records, func(a, b Record) int { return cmp.Or(cmp.Compare(b.Index, a.Index), b.Created.Compare(a.Created)) })
 	return records
@@ -106,7 +106,7 @@ func (c Catalog) At(target string) Catalog {
 	return c.Where(func(r Record) bool { return r.Target == target })
 }
 
-// Where returns some of the records.
+// Where returns the records that satisfy is.
 func (c Catalog) Where(is func(Record) bool) Catalog {
 	return slices.DeleteFunc(slices.Clone(c), func(r Record) bool { return !is(r) })
 }
@@ -120,8 +120,8 @@ func (c Catalog) Newest(s *cluster.State) Record {
 	return Record{}
 }
 
-// Report returns what the cluster is told of a slot: for each key that a node has, the newest backup on this machine, and the newest
-// on another one.
+// Report returns the node's report on a slot: for each key that a node has, the newest backup on this machine, and the newest on
+// another one.
 func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBackup) {
 	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
 		return nil
@@ -148,13 +148,14 @@ func (c Catalog) Report(s *cluster.State, slot string) (files []cluster.StoredBa
 			}
 		}
 		if len(newest) > 0 {
-			files = append(files, cluster.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index, Local: r.Local, Opens: r.Opens, Keys: newest})
+			files = append(files, cluster.StoredBackup{Target: r.Target, File: r.File, ID: r.ID, Created: r.Created, Index: r.Index,
+				Local: r.Local, Opens: r.Opens, Keys: newest})
 		}
 	}
 	return files
 }
 
-// Counting returns the names of the files on which the verdict rests.
+// Counting returns the names of the files that the coverage depends on.
 func (c Catalog) Counting(s *cluster.State) map[string]bool {
 	names := map[string]bool{c.Newest(s).File: true}
 	for slot := range s.Slots {

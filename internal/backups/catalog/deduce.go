@@ -16,7 +16,7 @@ func Deduce(m backup.Manifest, s *cluster.State) Record {
 	r := recordOf(m)
 	began, known := timeOf(m.Audit, s)
 	if !known && m.Cluster.Generation != s.Cluster.Generation {
-		r.Index = 0 // a restore has gone back to before it, so it is not newer than any backup since
+		r.Index = 0 // a restore has rolled the cluster back, so this is older than any backup since
 	}
 	if known {
 		counted := map[string]int{}

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A Fallback is what brings a key back once no token has it. Confirmations that remove a key show it.
+// A Fallback describes how a key can be restored once no token has it. Confirmations that remove a key show it.
 type Fallback struct {
 	Key
 	Escrow  bool `json:"in_escrow"`         // its copy is verified, and a node that remains has the master escrow key
@@ -74,7 +74,7 @@ func recoverable(s *cluster.State, fingerprint, leaving string) bool {
 // Name returns the label of the key, or else its ID.
 func (k Key) Name() string { return cmp.Or(k.Label, "ID "+k.ID) }
 
-// Words continues a sentence that begins with one key or several.
+// Words returns the rest of a sentence whose subject is one or more keys.
 func (f Fallback) Words() string {
 	const unknown = " (which keys the backups contain is not known until all nodes are upgraded)"
 	b := f.Backup
@@ -110,7 +110,7 @@ func (f Fallback) Words() string {
 	return text
 }
 
-// Sentences describes fallbacks, in one sentence without a full stop for all keys that have the same.
+// Sentences returns one sentence, without a period, for each group of keys with the same fallback.
 func Sentences(list []Fallback) (sentences []string) {
 	var order []string
 	keys := map[string][]Key{}

@@ -7,8 +7,8 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Closing a slot and sealing a key take keys out of the reach of backups. Before either, a backup on a node's own machine is enough
-// only where no better one can be had.
+// Closing a slot or sealing a key keeps keys out of later backups. Before either, a local backup suffices only if no remote one is
+// possible.
 
 // Unsaved returns the keys of a slot that a backup of a node would protect better than they are now. c is the catalog of that node,
 // which the cluster does not know without a majority. remote says that the node has a destination on another machine.
@@ -24,7 +24,7 @@ func (c Catalog) Unsaved(s *cluster.State, node, slot string, remote bool) []Key
 	})
 }
 
-// Sealable returns those of some keys of a slot whose backup is good enough to be their last.
+// Sealable returns the keys among fingerprints whose backup is good enough to be their last.
 func Sealable(s *cluster.State, slot string, fingerprints []string) []string {
 	remote := false
 	for node := range s.Slots[slot].Seats {

@@ -16,7 +16,7 @@ import (
 // Protocol is the first protocol of the cluster in which nodes report what their backups contain.
 const Protocol = 4
 
-// A keyID is the beginning of a hash of a key's fingerprint.
+// A keyID is a prefix of a hash of a key's fingerprint.
 type keyID [12]byte
 
 func idOf(fingerprint string) keyID {
@@ -38,7 +38,7 @@ func editionOf(h cluster.Held) edition {
 	return e
 }
 
-// A mark stands for a key in a backup.
+// A mark identifies a key and its edition in a backup.
 type mark struct {
 	id      keyID
 	edition edition

@@ -9,16 +9,16 @@ import (
 // Limits of automatic backups.
 const (
 	quiet      = 5 * time.Second // the default of Pace.Quiet
-	patience   = 12              // changes that do not end delay a backup by so many times Quiet
+	patience   = 12              // continuous changes delay a backup by at most this many times Quiet
 	hurried    = 50              // Hurry divides Quiet by this
-	mostHourly = 20              // after so many in an hour,
+	mostHourly = 20              // after this many backups in an hour,
 	slowed     = 5 * time.Minute // they are this far apart
-	firstRetry = time.Minute     // after one that has not helped; then twice as long each time
+	firstRetry = time.Minute     // after a backup that has not helped; doubles each time
 )
 
-// A Pace decides when a backup follows changes, at one destination. It is given readings of a clock that never jumps.
+// A Pace schedules the backups that follow changes, at one destination. Its times must come from a monotonic clock.
 type Pace struct {
-	Quiet time.Duration // how long nothing must change, so that a burst of changes makes one backup
+	Quiet time.Duration // the time without changes to wait for, so that a burst causes one backup
 
 	lacks          string
 	first, changed time.Time     // since the last backup began: the first change, and the last
@@ -56,13 +56,13 @@ func (p *Pace) Next(lacks string, now time.Time, most time.Duration) time.Time {
 
 func (p *Pace) last() time.Time { return p.began[len(p.began)-1] }
 
-// Began notes that a backup has begun.
+// Began records that a backup has begun.
 func (p *Pace) Began(now time.Time) {
 	p.began = append(slices.DeleteFunc(p.began, func(t time.Time) bool { return now.Sub(t) > time.Hour }), now)
 	p.first, p.hurry, p.retry = time.Time{}, false, min(max(2*p.retry, firstRetry), 7*24*time.Hour)
 }
 
-// Hurry shortens the wait for the next backup, because keys are within reach that may not be so for long.
+// Hurry shortens the wait for the next backup, because some keys may soon become inaccessible.
 func (p *Pace) Hurry() { p.hurry = true }
 
 // Retry makes the next backup due without the delay that failures have caused.

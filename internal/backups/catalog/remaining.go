@@ -7,8 +7,8 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Remaining says which copies of its former keys stay when the removed tokens of a slot are forgotten, in sentences. It cannot name
-// the backups, since nodes report only those of current keys.
+// Remaining describes the copies of a slot's former keys that remain when its removed tokens are forgotten. It cannot name the
+// backups, since nodes report only those of current keys.
 func Remaining(s *cluster.State, slot cluster.Slot) (sentences []string) {
 	var escrowed []Key
 	for fp, k := range inOrder(slot.Former.Keys) {

@@ -8,10 +8,10 @@ import (
 
 // How many backups of a node are kept at a destination, besides those that a key needs.
 const (
-	keepNewest    = 14 // of the schedule and of people
+	keepNewest    = 14 // scheduled and manual ones
 	keepDays      = 14 // the last of those on so many days, and the last of each month
 	keepAutomatic = 3
-	keepUseless   = 1   // that nothing opens
+	keepUseless   = 1   // that can no longer be opened
 	keepAbsent    = 100 // records of files that are not there: a disk may be mounted again
 )
 
@@ -42,8 +42,8 @@ func (c Catalog) Spare(s *cluster.State) (spare Catalog) {
 	return spare
 }
 
-// needed reports for each record whether it is the last backup of a key that nobody has ordered to be destroyed. That is the newest
-// which has the key, the newest of those that has failed no drill, and the newest of those that opens with what people have now.
+// needed reports for each record whether it is the last backup of a key whose destruction was not ordered. That is the newest which
+// has the key, the newest of those that has failed no drill, and the newest of those that opens with the current secrets.
 func (c Catalog) needed(s *cluster.State) []bool {
 	type key struct {
 		slot string
@@ -79,7 +79,7 @@ func (c Catalog) needed(s *cluster.State) []bool {
 	return needed
 }
 
-// A calendar is given backups, the newest first, and keeps the newest ones and one for each day and month.
+// A calendar receives backups, the newest first, and keeps the newest ones and one for each day and month.
 type calendar struct {
 	seen         int
 	days, months []string

@@ -26,7 +26,7 @@ const (
 // Statuses lists them, the best first.
 var Statuses = []Status{Good, Local, Outdated, Missing, Accepted, Unknown}
 
-// A Cause is why a key is Outdated or Missing.
+// A Cause is the reason why a key is Outdated or Missing.
 type Cause string
 
 // The causes.
@@ -69,10 +69,10 @@ type Key struct {
 // Restorable reports whether a stored backup restores the key as it is now.
 func (k Key) Restorable() bool { return k.Status == Good || k.Status == Local }
 
-// Wanting reports whether the key needs another backup, or a person's decision.
+// Wanting reports whether the key needs another backup, or a user's decision.
 func (k Key) Wanting() bool { return k.Status == Outdated || k.Status == Missing }
 
-// Coverage is the verdict on a cluster.
+// Coverage is the backup status of a cluster.
 type Coverage struct {
 	Known  bool     `json:"known"`               // all nodes run a program that reports what its backups contain
 	Remote bool     `json:"remote"`              // a node has a destination on another machine
@@ -126,7 +126,7 @@ func (c Coverage) With(statuses ...Status) (keys []Key) {
 	return keys
 }
 
-// Of judges a cluster.
+// Of returns the coverage of a cluster.
 func Of(s *cluster.State) Coverage { return With(s, OfKeys(s)) }
 
 // With is Of for a caller that has the result of OfKeys, which takes longest.
@@ -152,27 +152,27 @@ func With(s *cluster.State, keys []Key) Coverage {
 	return c
 }
 
-// OfKeys judges all keys.
+// OfKeys returns the status of all keys.
 func OfKeys(s *cluster.State) []Key { return new(Cache).OfKeys(s) }
 
-// OfSlot judges the keys of a slot.
+// OfSlot returns the status of the keys of a slot.
 func OfSlot(s *cluster.State, slot string) []Key {
 	return newJudge(s, slot).appendKeys(nil, newTable().Rows(s.Keys[slot]))
 }
 
-// OfKey judges one key.
+// OfKey returns the status of one key.
 func OfKey(s *cluster.State, slot, fingerprint string) Key {
 	return newJudge(s, slot).key(fingerprint)
 }
 
-// A judge has what the keys of a slot share.
+// A judge computes the status of the keys of one slot.
 type judge struct {
 	s        *cluster.State
 	slot     string
 	known    bool
 	possible bool
 	holders  []string
-	files    []reported // that open with what people have now, the newest first
+	files    []reported // that open with the current secrets, the newest first
 }
 
 type reported struct {
@@ -194,7 +194,6 @@ func newJudge(s *cluster.State, slot string) judge {
 	return j
 }
 
-// appendKeys appends the verdicts on keys that are not being destroyed.
 func (j judge) appendKeys(keys []Key, subjects []*subject) []Key {
 	for _, s := range subjects {
 		if _, destroyed := j.s.Destruction(j.slot, s.fingerprint); !destroyed {
@@ -265,7 +264,7 @@ func (j judge) cause(fp string) (Cause, time.Time) {
 	return cause, time.Time{}
 }
 
-// hindrance returns the cause for which no backup of a node has keys of the slot, if there is one.
+// hindrance returns the cause, if any, that keeps all keys of the slot out of a node's backups.
 func (j judge) hindrance(node string) Cause {
 	switch seat := j.s.Slots[j.slot].Seats[node]; {
 	case !coverage.BacksUp(j.s, j.slot, node):
@@ -278,7 +277,7 @@ func (j judge) hindrance(node string) Cause {
 	return ""
 }
 
-// rank is the status that one backup gives to something that it contains.
+// rank returns the status that one backup gives to an item in it.
 func rank(current, local bool) Status {
 	switch {
 	case !current:

@@ -8,11 +8,12 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// backup waits for the keys: coverage is about the keys that the cluster has, so it is complete while all are missing.
+// backup waits until the keys are restored: coverage counts only the cluster's keys, so it is complete while all are missing.
 func (f facts) backup() (tasks []Task, summary string) {
 	slots, _ := f.slots()
 	if keys, _ := f.keys(); len(keys) > 0 || len(slots) > 0 && !f.dismissed(cluster.ItemSlots) {
-		return []Task{{Name: "Slots and keys", Need: Wait, Text: "Finish these items first. A backup has only the keys that are on the tokens."}}, "No backup has the restored keys yet."
+		return []Task{{Name: "Slots and keys", Need: Wait, Text: "Finish these items first. A backup has only the keys that are on the tokens."}},
+			"No backup has the restored keys yet."
 	}
 	c := catalog.Of(f.s)
 	if c.Complete() {
@@ -25,7 +26,8 @@ func (f facts) backup() (tasks []Task, summary string) {
 		tasks = append(tasks, Task{Name: node, Need: BackUp, Text: "No stored backup has the current codes of this node."})
 	}
 	for _, k := range c.With(catalog.Missing, catalog.Outdated) {
-		t := Task{Name: cmp.Or(k.Label, acts.Short(k.Fingerprint)), Slot: k.Slot, Fingerprint: k.Fingerprint, Need: BackUp, Text: "No stored backup has this key as it is now."}
+		t := Task{Name: cmp.Or(k.Label, acts.Short(k.Fingerprint)), Slot: k.Slot, Fingerprint: k.Fingerprint,
+			Need: BackUp, Text: "No stored backup has this key as it is now."}
 		switch k.Cause {
 		case catalog.Closed:
 			t.Need, t.Text = OpenSlot, "Its slot was closed before a backup was created. Activate it until there is one."

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// State is how far an item is.
+// State is the progress of an item.
 type State string
 
 // The states of an item.
@@ -41,7 +41,7 @@ type Item struct {
 	Dismissals []cluster.Dismissal `json:"dismissals,omitempty"`
 }
 
-// A Task is one thing that is left of an item.
+// A Task is one remaining action of an item.
 type Task struct {
 	Name        string `json:"name"` // the name of the module, slot, key, account, client or node
 	Slot        string `json:"slot,omitempty"`
@@ -132,7 +132,7 @@ func (i Item) Needs(n Need) bool {
 	return slices.ContainsFunc(i.Left, func(t Task) bool { return t.Need == n })
 }
 
-// facts is what the items are derived from.
+// facts holds the inputs from which the items are derived.
 type facts struct {
 	s       *cluster.State
 	after   *cluster.Restored

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Dismissal is a person's request to end an item without doing it.
+// A Dismissal is a request to close an item without completing it.
 type Dismissal struct {
 	Item   string `json:"item"`           // "modules", "slots", "keys", "accounts", "clients", "nodes", "owner" or "backup"; required
 	Keys   []Key  `json:"keys,omitempty"` // the keys to dismiss; required for the item cluster.ItemKeys, and refused for others
@@ -22,7 +22,7 @@ type Key struct {
 	Name string `json:"name,omitempty"` // label or fingerprint
 }
 
-// keysAtOnce is how many keys one command names.
+// keysAtOnce limits the keys that one command names.
 const keysAtOnce = 2000
 
 // Commands returns the commands that dismiss an open item. They name each key by its fingerprint.
@@ -63,7 +63,7 @@ func (l List) Commands(d Dismissal) (commands []*cluster.DismissItem, err error)
 	return commands, nil
 }
 
-// among returns the keys that k selects. A name must mean one key.
+// among returns the keys that k selects. A name must match exactly one key.
 func (k Key) among(left []Task) (found []Task, err error) {
 	for _, t := range left {
 		if k != (Key{}) && (k.Slot == "" || k.Slot == t.Slot) && (k.Name == "" || k.Name == t.Name || k.Name == t.Fingerprint) {

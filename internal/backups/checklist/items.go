@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// lostSlots returns the slots of the lost cluster that nobody has removed since, by label.
+// lostSlots returns the slots of the lost cluster that have not been removed since, by label.
 func (f facts) lostSlots() (list []cluster.LostSlot) {
 	for _, label := range slices.Sorted(maps.Keys(f.after.Slots)) {
 		if _, exists := f.s.Slots[label]; exists {
@@ -83,14 +83,14 @@ func (f facts) keys() (tasks []Task, summary string) {
 			}
 		}
 	}
-	order := []Need{OtherBackup, VendorBackup, OpenSlot, RestoreKey} // what is easily overlooked comes first
+	order := []Need{OtherBackup, VendorBackup, OpenSlot, RestoreKey} // the easily overlooked come first
 	slices.SortFunc(tasks, func(a, b Task) int {
-		return cmp.Or(slices.Index(order, a.Need)-slices.Index(order, b.Need), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Fingerprint, b.Fingerprint))
+		return cmp.Or(slices.Index(order, a.Need)-slices.Index(order, b.Need), cmp.Compare(a.Slot, b.Slot),
+			cmp.Compare(a.Name, b.Name), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
 	return tasks, summarize(tasks, "key", "not restored")
 }
 
-// wayBack says how a key can be restored.
 func (f facts) wayBack(slot, fp string, k cluster.LostKey) (Need, string) {
 	for _, inv := range f.s.Keys[slot] {
 		if _, had := inv.Keys[fp]; had {
@@ -164,7 +164,7 @@ func (f facts) owner() (tasks []Task, summary string) {
 	return tasks, "The cluster has a new owner certificate."
 }
 
-// summarize is a sentence such as "2 slots are not ready: ca, tls."
+// summarize returns a sentence such as "2 slots are not ready: ca, tls."
 func summarize(tasks []Task, noun, state string) string {
 	var names []string
 	for _, t := range tasks {

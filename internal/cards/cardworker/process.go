@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	linger     = 2 * time.Second // for a worker to leave, once its pipe is closed
+	linger     = 2 * time.Second // for a worker to exit once its pipe is closed
 	maxReplies = 4 << 20         // bytes
 )
 
-// A process is a running worker, as the daemon sees it.
+// A process is the daemon's handle on a running worker.
 type process struct {
 	cfg     Config
 	cmd     *exec.Cmd
@@ -29,7 +29,7 @@ type process struct {
 	broken  bool // it has died or hangs
 }
 
-// ask is for tasks without a PIN.
+// ask runs a task that needs no PIN.
 func (cfg Config) ask(t task) (reply, error) {
 	p, err := cfg.start(order{Do: t})
 	if err != nil {
@@ -70,7 +70,6 @@ func (cfg Config) operate(o order, pin, next []byte) (string, error) {
 	return result.Answer, err
 }
 
-// start starts a worker and sends it the order.
 func (cfg Config) start(o order) (*process, error) {
 	if cfg.Module == "" {
 		return nil, reader.Errorf(reader.NoModule, "this node has no card reader: add a [cards] section to its configuration")
@@ -95,9 +94,10 @@ func (cfg Config) start(o order) (*process, error) {
 	return p, nil
 }
 
-// SharedError says that the readers must be named, because the tokens of this module are in some of them.
+// SharedError returns the error that the readers must be configured, because some of them hold the tokens of this module.
 func SharedError(module string) error {
-	return reader.Errorf(reader.Shared, "module %s has its tokens on cards, and reading one could close its slot: name the readers for people's cards in the setting cards.readers", module)
+	return reader.Errorf(reader.Shared, "module %s has its tokens on cards, and reading one could close its slot: "+
+		"name the readers for people's cards in the setting cards.readers", module)
 }
 
 func (cfg Config) spawn() (*process, error) {
@@ -132,7 +132,7 @@ func (p *process) receive() (r reply, err error) {
 	return r, nil
 }
 
-// lost ends a worker whose pipe has failed, and explains that.
+// lost stops a worker whose pipe has failed, and returns a descriptive error.
 func (p *process) lost(err error) error {
 	p.broken = true
 	p.cmd.Process.Kill()
@@ -142,7 +142,7 @@ func (p *process) lost(err error) error {
 	return reader.Errorf(reader.Failed, "the PKCS#11 library %s ended unexpectedly: insert the card again, and try again", p.cfg.Module)
 }
 
-// end waits for the worker to leave, but not for long: even a killed one can be stuck in a driver.
+// end waits briefly for the worker to exit: even a killed one can be stuck in a driver.
 func (p *process) end() {
 	p.pipe.Close()
 	gone := make(chan struct{})

@@ -6,8 +6,8 @@ import (
 	"github.com/keyferry/keyferry/card/reader"
 )
 
-// The daemon sends an order, and the worker replies with the cards that it has found. For an operation, that is one card: only then
-// does the daemon send two PINs, and the worker replies again. Orders and replies are lines of JSON.
+// The daemon sends a request, and the worker replies with the cards that it has found. For an operation, that is one card: only then
+// does the daemon send two PINs, and the worker replies again. Requests and replies are lines of JSON.
 
 // Command is the argument that makes the program a worker.
 const Command = "card-worker"
@@ -40,7 +40,7 @@ type reply struct {
 	Error   *reader.Error
 }
 
-// maxPIN is what the byte before a PIN can count.
+// maxPIN is limited by its one-byte length prefix.
 const maxPIN = 255
 
 // writePIN sends the bytes as they are, because an encoder would leave copies in the daemon's memory.

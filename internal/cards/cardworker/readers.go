@@ -1,4 +1,4 @@
-// Package cardworker gives the daemon the smart cards in the readers of its node. Each look and each operation loads the PKCS#11
+// Package cardworker gives the daemon the smart cards in the readers of its node. Each scan and each operation loads the PKCS#11
 // library in a new child process, so a reader that hangs cannot stop the node, and no PIN or login outlives its operation.
 package cardworker
 
@@ -26,7 +26,7 @@ type Config struct {
 	Timeout time.Duration // for finding the cards, and again for using one; default: 20 seconds
 }
 
-// Own describes the node's own tokens, which must never be taken for somebody's card.
+// Own describes the node's own tokens, which must never be mistaken for a user's card.
 type Own struct {
 	Serials []string // as hsm.TokenInfo has them
 	OnCards string   // name of a module whose tokens are in card readers, if there is one
@@ -34,8 +34,8 @@ type Own struct {
 
 const (
 	defaultTimeout = 20 * time.Second
-	padTimeouts    = 6           // a person at a PIN pad gets this many timeouts
-	lookLife       = time.Second // how long callers share the result of a look
+	padTimeouts    = 6           // a user at a PIN pad gets this many timeouts
+	lookLife       = time.Second // how long callers share the result of a scan
 	maxOperations  = 4           // that run or wait
 )
 
@@ -57,14 +57,13 @@ type look struct {
 	until time.Time // guarded by Readers.mu; zero while it runs
 }
 
-// New starts no worker.
+// New returns the readers for a configuration. It starts no worker.
 func New(cfg Config) *Readers {
 	r := &Readers{turn: make(chan struct{}, 1), operations: make(chan struct{}, maxOperations)}
 	r.Configure(cfg)
 	return r
 }
 
-// complete fills in the defaults.
 func (cfg Config) complete() Config {
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
@@ -105,7 +104,7 @@ func (r *Readers) Cards(ctx context.Context) ([]reader.Card, error) {
 	}
 }
 
-// currentLook starts a look if the last one is old and the readers are free.
+// currentLook starts a scan if the last one is old and the readers are free.
 func (r *Readers) currentLook() *look {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -130,8 +129,8 @@ func (r *Readers) currentLook() *look {
 	return l
 }
 
-// Answer has the card with this public key answer a request, and returns the text of the answer. It clears pin, which is empty for
-// a PIN pad.
+// Answer answers a request with the card that has this public key, and returns the text of the answer. It clears pin, which is empty
+// for a PIN pad.
 func (r *Readers) Answer(ctx context.Context, point, pin []byte, request card.Asked) (string, error) {
 	return r.operate(ctx, order{Do: doAnswer, Point: point, Request: request.Text()}, pin, nil)
 }
@@ -143,7 +142,7 @@ func (r *Readers) ChangePIN(ctx context.Context, point, old, next []byte) error 
 	return err
 }
 
-// operate waits for its turn. From then on ctx no longer counts: the caller has to learn what the card did.
+// operate waits for its turn. From then on ctx is ignored, because the caller must learn what the card did.
 func (r *Readers) operate(ctx context.Context, o order, pin, next []byte) (string, error) {
 	defer clear(pin)
 	defer clear(next)
@@ -162,14 +161,14 @@ func (r *Readers) operate(ctx context.Context, o order, pin, next []byte) (strin
 	cfg := r.config()
 	select {
 	case r.turn <- struct{}{}:
-	case <-time.After(cfg.Timeout + 2*linger): // outlasts a look that hangs
+	case <-time.After(cfg.Timeout + 2*linger): // outlasts a scan that hangs
 		return "", busy()
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
 	defer func() {
 		r.mu.Lock()
-		r.look = nil // its tries are out of date
+		r.look = nil // its retry counters are outdated
 		r.mu.Unlock()
 		<-r.turn
 	}()

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Main is the worker. It carries out one order.
+// Main runs the worker, which handles one request.
 func Main() error {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // the daemon ends it, by closing the pipe
 	if err := proc.Harden(); err != nil {
@@ -122,9 +122,11 @@ func find(cards []reader.Card, point []byte) (c reader.Card, key reader.Key, err
 	}
 	switch {
 	case found == 0:
-		err = reader.Errorf(reader.NoCard, "no PIN was tried: the card with the check value %s is in no reader of this node. Insert it and try again", card.Check(point))
+		err = reader.Errorf(reader.NoCard, "no PIN was tried: the card with the check value %s is in no reader of this node. Insert it and try again",
+			card.Check(point))
 	case found > 1:
-		err = reader.Errorf(reader.Ambiguous, "no PIN was tried: %d cards have the key with the check value %s. Leave only one of them inserted", found, card.Check(point))
+		err = reader.Errorf(reader.Ambiguous, "no PIN was tried: %d cards have the key with the check value %s. Leave only one of them inserted",
+			found, card.Check(point))
 	}
 	return c, key, err
 }

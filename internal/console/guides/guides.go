@@ -49,7 +49,7 @@ type File struct {
 
 var fileTypes = map[string]string{".png": "image/png", ".yaml": "text/plain; charset=utf-8"}
 
-// A page is a Markdown file with what is derived from it on first use.
+// A page is a Markdown file whose outline and guide are computed on first use.
 type page struct {
 	outline func() Guide // without a body
 	guide   func() (Guide, error)

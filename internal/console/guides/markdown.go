@@ -113,7 +113,7 @@ func (d document) relink(n ast.Node, destination *[]byte) {
 	parent.RemoveChild(parent, n)
 }
 
-// address returns where a destination is in the console, and reports whether it can be reached from there.
+// address returns the console's URL for a link destination, and reports whether it can be reached from there.
 func (d document) address(destination string) (string, bool) {
 	u, err := url.Parse(destination)
 	if err != nil {

@@ -16,10 +16,10 @@ import (
 	"github.com/keyferry/keyferry/node/keysync"
 )
 
-// Certified is what this node knows of the certificates of a key. The cluster knows which ones each copy has, but only a node that
-// has read them from its token knows what they say.
+// Certified describes the certificates of a key. The cluster knows which ones each copy has, but only a node that has read them from
+// its token knows their contents.
 type Certified struct {
-	Own     []*issuing.Brief // the one that ends last comes first
+	Own     []*issuing.Brief // the one that expires last comes first
 	Unknown bool             // a copy has a certificate that this node has not read
 	Needed  bool             // the key waits for its first one
 }
@@ -51,7 +51,7 @@ func (l List) Certified(k *coverage.KeyCoverage) Certified {
 	return c
 }
 
-// Current returns the certificate that ends last, or nil.
+// Current returns the certificate that expires last, or nil.
 func (c Certified) Current() *issuing.Brief {
 	if len(c.Own) == 0 {
 		return nil
@@ -59,7 +59,7 @@ func (c Certified) Current() *issuing.Brief {
 	return c.Own[0]
 }
 
-// urgency orders needed certificates first, then known ones by their end, then unknown ones, and then keys without one.
+// urgency orders needed certificates first, then known ones by expiry, then unknown ones, and then keys without one.
 func (c Certified) urgency() int64 {
 	switch {
 	case c.Needed:
@@ -72,7 +72,7 @@ func (c Certified) urgency() int64 {
 	return math.MaxInt64
 }
 
-// ExpiryMark warns of the end of a certificate. It is zero while that is far, because nothing else about it was checked.
+// ExpiryMark warns that a certificate has expired or soon will. Otherwise it is zero, because nothing else was checked.
 func ExpiryMark(b *issuing.Brief, now time.Time) words.Mark {
 	switch {
 	case now.After(b.Ends):
@@ -87,7 +87,7 @@ func ExpiryMark(b *issuing.Brief, now time.Time) words.Mark {
 type Certificate struct {
 	Brief   *issuing.Brief // nil if it is needed, or not known on this node
 	Needed  bool
-	Renewed bool // its key has one that ends later
+	Renewed bool // its key has one that expires later
 	Slot    string
 	Key     *coverage.KeyCoverage
 	Keyless *keysync.KeylessCertificate
@@ -95,7 +95,7 @@ type Certificate struct {
 	urgency int64
 }
 
-// Name is the common name or the subject; empty if neither is known.
+// Name returns the common name or the subject, or "" if neither is known.
 func (c Certificate) Name() string {
 	switch {
 	case c.Brief != nil:
@@ -113,7 +113,7 @@ func (c Certificate) keyName() string {
 	return situation.KeyName(c.Key.Key)
 }
 
-// What a filter of certificates can show besides all.
+// The filters for certificates.
 const (
 	ShowDue     = "due" // expired or expiring, and not renewed
 	ShowNeeded  = "needed"

@@ -10,20 +10,20 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Copies says in short on how many nodes a key is.
+// Copies summarizes on how many nodes a key is present.
 type Copies struct {
 	Mark  words.Mark // such as "2 of 3"
-	Lacks []string   // the nodes that have not shown it, by their state
-	Notes []string   // what else keeps it from being green
+	Lacks []string   // the nodes that have not reported it, by their state
+	Notes []string   // other reasons why it is not green
 }
 
-// tones are those of Copies, the worst first, and icons go with them.
+// The tones of Copies, the worst first, and their icons.
 var (
 	tones = []string{"bad", "warn", "mute", "ok"}
 	icons = []string{"missing", "warn", "unknown", "check"}
 )
 
-// copiesTone is "ok" only if every node that should have the key has shown it, and these are at least two.
+// copiesTone returns OK only if every node that should have the key has reported it, and there are at least two.
 func copiesTone(k *coverage.KeyCoverage) string {
 	switch accepted := k.Accepted != nil; {
 	case k.Incomplete(), k.Lacks() && !accepted:
@@ -36,7 +36,7 @@ func copiesTone(k *coverage.KeyCoverage) string {
 	return "ok"
 }
 
-// PresenceMark is the state of a key on a node.
+// PresenceMark returns the state of a key on a node.
 func PresenceMark(s *situation.Situation, k *coverage.KeyCoverage, node string) words.Mark {
 	_, seated := s.State.Slots[k.Slot].Seats[node]
 	switch p := k.Nodes[node]; {
@@ -79,7 +79,7 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	if present == 0 && !k.Incomplete() { // such as a root key whose slot is closed everywhere
 		c.Mark.Word = fmt.Sprintf("Last seen on %d of %d", len(k.Holders), wanted)
 	}
-	if tone == "mute" && present == wanted { // nothing is in doubt
+	if tone == "mute" && present == wanted { // no copy is unconfirmed
 		c.Mark.Icon = "info"
 	}
 	for _, state := range states {

@@ -73,7 +73,7 @@ func copyEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
 	return list
 }
 
-// packageEvents are about whole packages: only the receipt says what became of each key.
+// packageEvents returns events for whole packages: only the receipt has the result for each key.
 func packageEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
 	for _, id := range slices.Sorted(maps.Keys(s.Packages)) {
 		p := s.Packages[id]
@@ -86,7 +86,8 @@ func packageEvents(s *cluster.State, k *coverage.KeyCoverage) (list []Event) {
 				from = "escrow"
 			}
 		}
-		list = append(list, Event{Time: p.Created, What: fmt.Sprintf("Package created from %s for %s", from, few(p.Receivers)), Path: paths.Package(p.SHA256), By: p.By})
+		list = append(list, Event{Time: p.Created, What: fmt.Sprintf("Package created from %s for %s", from, few(p.Receivers)),
+			Path: paths.Package(p.SHA256), By: p.By})
 		for _, node := range p.Receivers {
 			if r, ok := p.Receipts[node]; ok {
 				what := fmt.Sprintf("Package from %s imported on %s", from, node)

@@ -1,4 +1,4 @@
-// Package keylist makes the lists of keys and certificates from a situation. Work that is done for every key reads only what is in
+// Package keylist builds the lists of keys and certificates from a situation. Work that is done for every key reads only what is in
 // memory already; the rest is left to the rows that a page shows.
 package keylist
 
@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A List is the keys that a filter selects.
+// A List holds the keys that a filter selects.
 type List struct {
 	Keys []Key
 
@@ -49,7 +49,7 @@ func New(s *situation.Situation) List {
 	return l
 }
 
-// Select returns the keys that a filter wants, by slot and label. Its text is a Query.
+// Select returns the keys that a filter matches, by slot and label. Its text is a Query.
 func Select(s *situation.Situation, f situation.KeyFilter) List {
 	l, q := New(s), ParseQuery(f.Text)
 	for i := range s.Coverage {
@@ -70,7 +70,7 @@ func (l List) Coverage() []coverage.KeyCoverage {
 	return list
 }
 
-// Columns are those by which the list can be sorted. The first order of each has the worst on top.
+// Columns returns the sortable columns. The initial order of each puts the worst first.
 func (l List) Columns() []listing.Column[Key] {
 	backups := sync.OnceValue(func() map[name]catalog.Status {
 		statuses := map[name]catalog.Status{}

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 )
 
-// A Query is what a person has typed or pasted to find a key or a certificate. The zero Query matches everything.
+// A Query is a search for a key or a certificate. The zero Query matches everything.
 type Query struct {
 	Text string // without the PIN of a URI, so it can be shown
 

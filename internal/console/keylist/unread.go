@@ -41,7 +41,7 @@ type Reader struct {
 	Count int
 }
 
-// UnreadIn counts them in a slot, or in all.
+// UnreadIn counts the unread certificates in a slot, or in all slots.
 func UnreadIn(s *situation.Situation, slot string) Unread {
 	list, counts := Certificates(s, slot, "", ShowUnknown), map[string]int{}
 	for _, c := range list {

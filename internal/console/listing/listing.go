@@ -74,8 +74,8 @@ type List[T any] struct {
 	Pager
 }
 
-// New returns the page of rows that r asks for, or the last one. Rows keep their order where the column does not tell them apart, and
-// if r names no column. It does not change rows.
+// New returns the page of rows that r asks for, or the last one. Rows keep their order where the column compares equal, and if r names
+// no column. It does not change rows.
 func New[T any](r Request, rows []T, size int, columns ...Column[T]) List[T] {
 	var l List[T]
 	key, descending := strings.CutPrefix(r.sort, "-")
@@ -126,7 +126,7 @@ func sorted[T any](rows []T, compare func(a, b T) int) []T {
 	return list
 }
 
-// Map returns the same page with other rows, so that what is expensive is computed only for the rows that are shown.
+// Map returns the same page with other rows, so that expensive values are computed only for the rows that are shown.
 func Map[T, U any](l List[T], f func(T) U) List[U] {
 	m := List[U]{Headings: l.Headings, Pager: l.Pager}
 	for _, row := range l.Rows {

@@ -9,7 +9,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A seatState is the state of a slot on one of its nodes.
 type seatState int
 
 const (
@@ -47,14 +46,14 @@ type tally struct {
 	all int
 
 	// Each key is in one of these.
-	missing     int // on a node that is to have it
+	missing     int // on a node that should have it
 	incomplete  int // on such a node
 	unconfirmed int // a node is offline, or the slot is closed there
 	unchecked   int // the slot is deactivated on a node
 	accepted    int // seen on the others, but missing on some where people have accepted that
-	verified    int // seen on each node that is to have it
+	verified    int // seen on each node that should have it
 
-	unusable int // on no node, although nobody has deactivated its slot
+	unusable int // on no node, although its slot was not deactivated
 	resting  int // only in deactivated slots
 	partly   int // usable on some of the nodes where it should be
 
@@ -65,7 +64,7 @@ type tally struct {
 	backups map[catalog.Status]int
 }
 
-// A share is how many keys or slots are in one state.
+// A share is the number of keys or slots in one state.
 type share struct {
 	count int
 	state string
@@ -114,7 +113,7 @@ func (s *survey) countKeys() {
 	}
 }
 
-// reach says what holds for a key on at least one node of its slot.
+// reach records the states that a key has on at least one node of its slot.
 type reach struct{ usable, resting, missing, incomplete, accepted, unknown bool }
 
 func (s *survey) reachOf(k coverage.KeyCoverage) (r reach) {

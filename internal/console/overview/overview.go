@@ -1,5 +1,5 @@
-// Package overview sums up a cluster for the console: whether its keys are usable and backed up, and what waits for people.
-// A tone is "ok" only for what was verified in a current state.
+// Package overview summarizes a cluster for the console: whether its keys are usable and backed up, and what waits for users. A tone
+// is "ok" only for what was verified in a current state.
 package overview
 
 import (
@@ -17,7 +17,7 @@ import (
 const (
 	bad  = situation.Bad
 	warn = situation.Warn
-	mute = "mute" // not known, or nothing to judge
+	mute = "mute" // unknown, or not applicable
 	ok   = "ok"
 )
 
@@ -79,7 +79,7 @@ func (s Slot) Mixed() bool { return s.Mode == "" && s.seats > 0 }
 
 func (s Slot) tone() string { return worse(s.Active.Tone, worse(s.Copies.Tone, s.BackedUp.Tone)) }
 
-// A survey is what the parts of an overview are made from.
+// A survey holds the data from which the parts of an overview are computed.
 type survey struct {
 	*situation.Situation
 	backups situation.Backups
@@ -89,7 +89,7 @@ type survey struct {
 	bySlot  map[string]*tally
 }
 
-// Of sums up a situation with its alerts.
+// Of summarizes a situation with its alerts.
 func Of(v *situation.Situation, alerts []situation.Alert) Overview {
 	s := &survey{Situation: v, backups: situation.NewBackups(v)}
 	s.readSeats()
@@ -110,10 +110,10 @@ func mark(tone, word string) words.Mark {
 	return words.Mark{Tone: tone, Icon: map[string]string{ok: "ok", mute: "unknown", warn: "warn", bad: "alert"}[tone], Word: word}
 }
 
-// neutral marks what is as people want it, but proves nothing.
+// neutral marks a state that is intended, but not verified.
 func neutral(word string) words.Mark { return words.Mark{Tone: mute, Icon: "info", Word: word} }
 
-// cell is never green on old data.
+// cell returns a Cell, which is never green if the data is stale.
 func (s *survey) cell(m words.Mark, meaning string) Cell {
 	if m.Tone == ok && !s.Current() {
 		return Cell{mark(mute, m.Word), "may be outdated"}

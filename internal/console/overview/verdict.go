@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// verdict answers whether the keys are usable and backed up. It is no better than the worst alert.
+// verdict summarizes whether the keys are usable and backed up. It is no better than the worst alert.
 func (s *survey) verdict(alerts []situation.Alert) words.Mark {
 	m := s.keyVerdict()
 	if len(alerts) == 0 || alerts[0].Note() {
@@ -110,7 +110,7 @@ func (s *survey) stateWithoutBackup() (list []string) {
 	return list
 }
 
-// nodeTile takes the nodes with the worst first.
+// nodeTile expects the nodes in the order of severity, the worst first.
 func nodeTile(nodes []Node) Tile {
 	t := Tile{Title: "Nodes", Path: "/cluster", Of: len(nodes), Unit: "online", Mark: mark(ok, "All healthy")}
 	like := 0
@@ -171,7 +171,6 @@ func (s *survey) slotTile(slots []Slot) Tile {
 	return t
 }
 
-// figures lists shares for a tile.
 func figures(shares []share) string {
 	var list []string
 	for _, s := range shares {
@@ -205,7 +204,8 @@ func (s *survey) keyTile() Tile {
 
 func (s *survey) backupTile() Tile {
 	n := s.keys.backups
-	t := Tile{Title: "Backup coverage", Path: paths.Backups, Count: n[catalog.Good] + n[catalog.Local], Of: s.keys.judged(), Unit: "backed up", Mark: s.backups.Verdict()}
+	t := Tile{Title: "Backup coverage", Path: paths.Backups, Count: n[catalog.Good] + n[catalog.Local], Of: s.keys.judged(),
+		Unit: "backed up", Mark: s.backups.Verdict()}
 	if t.Of == 0 || !s.backups.Coverage.Known {
 		t.Unit = ""
 	}

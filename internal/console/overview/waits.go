@@ -14,23 +14,24 @@ import (
 	"github.com/keyferry/keyferry/webconf/paths"
 )
 
-// A Wait is something other than a request for approval that does not continue without a person.
+// A Wait is a task, other than a request for approval, that needs a user's action.
 type Wait struct {
 	Task   string
 	Object string
 	Detail string
 	For    string // who can do it
 	Path   string
-	Mine   bool // the person who looks can
+	Mine   bool // the current user can do it
 }
 
-// Waits lists what waits in the whole cluster, as a person sees it.
+// Waits lists the tasks in the whole cluster, as shown to an actor.
 func Waits(v *situation.Situation, actor cluster.Actor) (list []Wait) {
 	may := func(p cluster.Permission, slot string) bool {
 		return cluster.Authorize(v.State, actor, v.Node, p, slot) == nil
 	}
 	if v.State.Unfinished() {
-		list = append(list, Wait{"Finish the restore", "Cluster " + v.State.Cluster.Name, "", "a security officer", paths.Checklist, may(cluster.MayManageBackups, cluster.AnySlot)})
+		list = append(list, Wait{"Finish the restore", "Cluster " + v.State.Cluster.Name, "", "a security officer", paths.Checklist,
+			may(cluster.MayManageBackups, cluster.AnySlot)})
 	}
 	list = append(list, custodianWaits(v, actor.Name)...)
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
@@ -41,13 +42,15 @@ func Waits(v *situation.Situation, actor cluster.Actor) (list []Wait) {
 			}
 		}
 		if nodes != nil {
-			list = append(list, Wait{"Admit " + nodes.String(), "Slot " + label, "", "a security officer", paths.Slot(label) + "#guests", may(cluster.MayManageCodes, label)})
+			list = append(list, Wait{"Admit " + nodes.String(), "Slot " + label, "", "a security officer",
+				paths.Slot(label) + "#guests", may(cluster.MayManageCodes, label)})
 		}
 	}
 	for _, w := range v.Waiting {
 		add := func(task, do string, keys []keysync.WaitingKey) {
 			if len(keys) > 0 {
-				list = append(list, Wait{fmt.Sprintf(task, words.Plural(len(keys), "key")), "Slot " + w.Slot, "", "a crypto officer", "#" + KeysAnchor(do, w.Slot), may(cluster.MaySynchronize, w.Slot)})
+				list = append(list, Wait{fmt.Sprintf(task, words.Plural(len(keys), "key")), "Slot " + w.Slot, "", "a crypto officer",
+					"#" + KeysAnchor(do, w.Slot), may(cluster.MaySynchronize, w.Slot)})
 			}
 		}
 		add("Keep or delete %s", "keep", w.Deletions)
@@ -57,10 +60,10 @@ func Waits(v *situation.Situation, actor cluster.Actor) (list []Wait) {
 	return list
 }
 
-// KeysAnchor is the id of the keys of a slot that wait for one kind of decision. Labels can contain anything.
+// KeysAnchor returns the HTML id of the keys of a slot that wait for one kind of decision. Labels can contain anything.
 func KeysAnchor(do, slot string) string { return fmt.Sprintf("%s-%x", do, slot) }
 
-// custodianWaits has one Wait for each slot and purpose. Nodes do not say who has taken part, so it stays with all custodians.
+// custodianWaits returns one Wait for each slot and purpose. Nodes do not say who has taken part, so all custodians see it.
 func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 	type need struct{ slot, purpose string }
 	var order []need
@@ -82,7 +85,8 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 	}
 	for _, at := range order {
 		n := least[at]
-		w := Wait{Task: custodianTasks[n.Purpose], Object: "Slot " + n.Slot, Detail: "on " + slices.Compact(nodes[at]).String(), For: "its custodians", Path: "/activate"}
+		w := Wait{Task: custodianTasks[n.Purpose], Object: "Slot " + n.Slot, Detail: "on " + slices.Compact(nodes[at]).String(),
+			For: "its custodians", Path: "/activate"}
 		if w.Task == "" { // of a newer version
 			w.Task = "Give your share"
 		}

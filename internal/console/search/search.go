@@ -1,4 +1,4 @@
-// Package search finds anything in the console by one text.
+// Package search finds pages and objects in the console by text.
 package search
 
 import (
@@ -23,30 +23,30 @@ const (
 	// MaxText is enough for a PKCS#11 URI as p11tool prints it.
 	MaxText = 1000
 
-	// mostHits is how many of each kind are shown.
+	// mostHits limits the hits of each kind.
 	mostHits = 5
 )
 
-// A Hit is something that was found.
+// A Hit is one search result.
 type Hit struct {
 	Title, Note, Path string
 	Time              time.Time // of an audit entry
 }
 
-// A Group is the first hits of one kind.
+// A Group holds the first hits of one kind.
 type Group struct {
 	Title string
 	Hits  []Hit
 	All   string // the path of a list with the others; empty if there are none
 }
 
-// A Page is a page of the menu or a task that the person may open.
+// A Page is a page of the menu or a task that the user may open.
 type Page struct {
 	Hit
-	Words string // other words by which people look for it
+	Words string // additional search terms
 }
 
-// Find returns the groups that have hits. They show what anybody with cluster.MayView can see, and the given pages.
+// Find returns the groups that have hits. They show what any user with cluster.MayView can see, and the given pages.
 func Find(s *situation.Situation, q keylist.Query, pages []Page) ([]Group, error) {
 	if n := utf8.RuneCountInString(q.Text); n > MaxText {
 		return nil, fmt.Errorf("the search text has %d characters, and at most %d are allowed", n, MaxText)
@@ -100,7 +100,7 @@ func pageHits(q keylist.Query, pages []Page) (hits []Hit) {
 	return hits
 }
 
-// keyHits has the keys whose label is the text first.
+// keyHits lists exact matches of the label first.
 func keyHits(s *situation.Situation, q keylist.Query) (hits []Hit) {
 	list := keylist.Select(s, situation.KeyFilter{Text: q.Text})
 	for _, exact := range []bool{true, false} {

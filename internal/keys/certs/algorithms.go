@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// Families of signature algorithms, as people call them.
+// Families of signature algorithms, by their common names.
 const (
 	familyRSA     = "RSA"
 	familyPSS     = "RSA-PSS"

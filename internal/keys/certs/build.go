@@ -103,7 +103,7 @@ func sign(content, algorithm []byte, signer crypto.Signer, publicKey []byte) ([]
 	return nil, fmt.Errorf("signing with %s is not supported", AlgorithmName(algorithm))
 }
 
-// A signing is a way to sign.
+// A signing holds a signature algorithm with the key type and options that it needs.
 type signing struct {
 	keyType   string
 	algorithm []byte
@@ -135,7 +135,8 @@ func algorithmID(id OID, parameters ...[]byte) []byte {
 // pssSigning is RSA-PSS with a salt as long as the digest, which all programs accept.
 func pssSigning(hash crypto.Hash) signing {
 	h := algorithmID(hashIDs[hash], derNull)
-	parameters := encode(asn1.SEQUENCE, encode(tagged(0), h), encode(tagged(1), algorithmID(mgf1, h)), encode(tagged(2), encodeInteger(big.NewInt(int64(hash.Size())))))
+	parameters := encode(asn1.SEQUENCE, encode(tagged(0), h), encode(tagged(1), algorithmID(mgf1, h)),
+		encode(tagged(2), encodeInteger(big.NewInt(int64(hash.Size())))))
 	return signing{pubkey.RSA, algorithmID(keyPSS, parameters), &rsa.PSSOptions{Hash: hash, SaltLength: rsa.PSSSaltLengthEqualsHash}}
 }
 

@@ -77,7 +77,7 @@ func readSigned(der []byte) (signed, algorithm, signature []byte, ok bool) {
 	return signed, algorithm, bits, ok
 }
 
-// contents returns what is inside a DER value, and nothing if it is malformed.
+// contents returns the contents of a DER value, or nothing if it is malformed.
 func contents(der []byte) (inner cryptobyte.String) {
 	in := cryptobyte.String(der)
 	in.ReadAnyASN1(&inner, new(asn1.Tag))
@@ -134,7 +134,7 @@ func (c *Certificate) IsCA() bool {
 	return c.SelfIssued() && (c.Version == 1 || usage&CertSign != 0)
 }
 
-// OldRoot reports whether the certificate is a CA's only by the lack of basic constraints. Self-signed certificates of servers can look the same.
+// OldRoot reports whether the certificate counts as a CA only because it lacks basic constraints, as self-signed server certificates can.
 func (c *Certificate) OldRoot() bool { return c.IsCA() && !c.Extensions.Has(BasicConstraints) }
 
 // SHA256 returns the certificate's fingerprint in hexadecimal.

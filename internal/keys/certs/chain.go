@@ -44,13 +44,13 @@ func (c *Certificate) LooksSelfSigned() bool {
 // key returns a text that two names share exactly if they are Equal. It is never empty.
 func (n Name) key() string { return "/" + strings.Join(n.canonical(), "/") }
 
-// Links returns what chains are found by without verifying them: texts that are the same for Equal names, and whether no issuer
-// follows. The texts are empty if der is not a certificate.
+// Links returns the keys for finding chains without verification, which are identical for Equal names, and whether der is a root. The
+// keys are empty if der is not a certificate.
 func Links(der []byte) (subject, issuer string, root bool) {
 	if c, err := Parse(der); err == nil {
 		return c.Subject.key(), c.Issuer.key(), c.LooksSelfSigned()
 	}
-	n, err := pubkey.CertificateNames(der) // which reads less
+	n, err := pubkey.CertificateNames(der) // parses less of the certificate
 	if err != nil {
 		return "", "", true
 	}
@@ -116,7 +116,7 @@ func (s *search) rank(c Chain) (rank int) {
 	return rank
 }
 
-// extend tries all ways up from a path, and reports whether the search is over.
+// extend tries all extensions of a path, and reports whether the search is over.
 func (s *search) extend(path []*Certificate) (done bool) {
 	s.steps++
 	chain := Chain{Certificates: path}

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/crypto/cryptobyte/asn1"
 )
 
-// A Field is one part of a certificate as people read it.
+// A Field is one part of a certificate in readable form.
 type Field struct {
 	Name     string
 	Values   []string
@@ -37,12 +37,13 @@ var purposeNames = map[OID]string{
 	"1.3.6.1.5.5.7.3.4": "e-mail protection", "1.3.6.1.5.5.7.3.8": "time stamping", "1.3.6.1.4.1.311.20.2.2": "smart card login",
 }
 
-var usageNames = []string{"digital signature", "non-repudiation", "key encipherment", "data encipherment", "key agreement", "certificate signing", "CRL signing", "encipher only", "decipher only"}
+var usageNames = []string{"digital signature", "non-repudiation", "key encipherment", "data encipherment", "key agreement",
+	"certificate signing", "CRL signing", "encipher only", "decipher only"}
 
-// ExtensionName returns what people call an extension.
+// ExtensionName returns the common name of an extension.
 func ExtensionName(id OID) string { return cmp.Or(extensionNames[id], "Extension "+string(id)) }
 
-// PurposeName returns what people call a purpose in the extended key usage.
+// PurposeName returns the common name of a purpose in the extended key usage.
 func PurposeName(id OID) string { return cmp.Or(purposeNames[id], string(id)) }
 
 // Describe returns a field for each extension, also for unknown and malformed ones.

@@ -26,12 +26,12 @@ const (
 	ipForm        asn1.Tag = 0x87
 )
 
-// prefixes are how OpenSSL marks the forms that people can write.
+// prefixes holds OpenSSL's prefixes for the forms that users can enter.
 var prefixes = map[asn1.Tag]string{dnsForm: "DNS:", ipForm: "IP:", emailForm: "email:", uriForm: "URI:"}
 
 func (n generalName) form() asn1.Tag { return asn1.Tag(n[0]) }
 
-// text returns the value of a name that people can write, and "" for other forms.
+// text returns the value of a name that users can enter, and "" for other forms.
 func (n generalName) text() string {
 	value := []byte(contents(n))
 	switch n.form() {
@@ -64,7 +64,7 @@ func (n generalName) String() string {
 	return "other:" + readable(n)
 }
 
-// formOf splits what a person wrote into the form of name and its value. Without a prefix, the value tells the form.
+// formOf splits user input into the form of a name and its value. Without a prefix, the form is inferred from the value.
 func formOf(text string) (asn1.Tag, string) {
 	for form, prefix := range prefixes {
 		if len(text) >= len(prefix) && strings.EqualFold(text[:len(prefix)], prefix) {
@@ -81,7 +81,7 @@ func formOf(text string) (asn1.Tag, string) {
 	return dnsForm, text
 }
 
-// written returns the name as formOf reads it, and "" if people cannot write it in a list.
+// written returns the name as formOf reads it, and "" if users cannot enter it in a list.
 func (n generalName) written() string {
 	text := n.text()
 	if !isWord(text) || strings.ContainsAny(text, ",;") {

@@ -10,12 +10,12 @@ import (
 	"golang.org/x/crypto/cryptobyte/asn1"
 )
 
-// A List is a part of an extension that people edit as a list of texts. Items that have no such text, and details that
-// the text leaves out, keep their bytes when the list is edited.
+// A List is a part of an extension that users edit as a list of texts. Items that have no such text, and details that the text leaves
+// out, keep their bytes when the list is edited.
 type List struct {
 	id      OID
 	section asn1.Tag                          // within the extension, if it has several lists
-	text    func(item []byte) string          // "" if people cannot write it
+	text    func(item []byte) string          // "" if users cannot enter it
 	item    func(text string) ([]byte, error) // the error continues a sentence that begins with the text
 }
 
@@ -51,7 +51,7 @@ func (l List) items(in Extensions) [][]byte {
 	return nil
 }
 
-// Get returns the items that people can write.
+// Get returns the items that users can enter.
 func (l List) Get(in Extensions) (texts []string) {
 	for _, item := range l.items(in) {
 		if text := l.text(item); text != "" && !slices.Contains(texts, text) {
@@ -64,7 +64,7 @@ func (l List) Get(in Extensions) (texts []string) {
 // Set returns the extensions with these texts in place of what Get returns.
 func (l List) Set(in Extensions, texts []string) (Extensions, error) {
 	current := l.Get(in)
-	wanted := []string{""} // what people cannot write stays
+	wanted := []string{""} // items that users cannot enter are kept
 	var added [][]byte
 	for _, text := range texts {
 		if slices.Contains(current, text) {

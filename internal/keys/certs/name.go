@@ -18,7 +18,7 @@ import (
 // A Name is a distinguished name in DER.
 type Name []byte
 
-// Attribute types that people can set.
+// Attribute types that users can set.
 const (
 	Country      OID = "2.5.4.6"
 	State        OID = "2.5.4.8"

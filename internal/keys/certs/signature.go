@@ -108,7 +108,7 @@ func verdict(right bool) error {
 	return nil
 }
 
-// sized is the verdict on a signature by a key with a modulus.
+// sized returns the result of verifying a signature, and also checks the size of the key's modulus.
 func (s scheme) sized(right bool, modulus *big.Int) error {
 	if right && modulus.BitLen() < minModulusBits {
 		return &AlgorithmError{Name: fmt.Sprintf("%s and a key of %d bits", s, modulus.BitLen()), Refused: true}
@@ -124,7 +124,7 @@ func sum(with crypto.Hash, parts ...[]byte) []byte {
 	return h.Sum(nil)
 }
 
-// positives reads exactly n INTEGERs above zero. Like OpenSSL, it takes a missing leading zero for a mistake, not for a sign.
+// positives reads exactly n INTEGERs above zero. Like OpenSSL, it treats a missing leading zero as an encoding error, not as a sign.
 func positives(in cryptobyte.String, n int) (list []*big.Int, ok bool) {
 	for range n {
 		var b cryptobyte.String
@@ -156,7 +156,8 @@ func (s scheme) verifyRSA(key, digest, signature []byte) error {
 	}
 	info := encode(asn1.SEQUENCE, encode(asn1.SEQUENCE, hashIDs[s.hash].der(), encode(asn1.NULL)), encode(asn1.OCTET_STRING, digest))
 	padding := size - len(info) - 3
-	return s.sized(padding >= 8 && bytes.Equal(m.FillBytes(make([]byte, size)), slices.Concat([]byte{0, 1}, bytes.Repeat([]byte{0xff}, padding), []byte{0}, info)), n)
+	return s.sized(padding >= 8 && bytes.Equal(m.FillBytes(make([]byte, size)),
+		slices.Concat([]byte{0, 1}, bytes.Repeat([]byte{0xff}, padding), []byte{0}, info)), n)
 }
 
 // matchesPSS is EMSA-PSS-VERIFY (RFC 8017, section 9.1.2) for an encoded message m of a number of bits.

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
-// A Slot is what the nodes have reported of one slot, at one time. It is not safe for concurrent use.
+// A Slot holds the nodes' reports on one slot, at one time. It is not safe for concurrent use.
 type Slot struct {
 	state    *cluster.State
 	slot     cluster.Slot
@@ -26,7 +26,7 @@ type Slot struct {
 	trusts   map[string]bool                   // by node: whether it trusts all that participate
 }
 
-// A pairing is a question about a key whose answer is the same for all nodes with these entries.
+// A pairing is a cache key for a comparison whose result is the same for all nodes with these entries.
 type pairing struct {
 	fp            string
 	mine, offered reconcile.Encoded
@@ -102,7 +102,7 @@ func (s *Slot) all(fp string) reconcile.Goal {
 	return g
 }
 
-// Goal returns what a node follows: its own copy, those of the participants that it trusts, and some more.
+// Goal returns the goal of a node. It merges its own copy, those of the participants that it trusts, and more.
 func (s *Slot) Goal(node, fp string, more ...reconcile.Copy) reconcile.Goal {
 	var g reconcile.Goal
 	if len(more) == 0 && s.Counts(node) && s.trustsAll(node) {
@@ -140,7 +140,7 @@ func (s *Slot) Removed(node, digest string) bool {
 	return s.removed[node][digest]
 }
 
-// owned reports whether a certificate is the own one of some key with an ID.
+// owned reports whether a certificate is the end-entity certificate of a key with this ID.
 func (s *Slot) owned(node, id, digest string) bool {
 	for fp, h := range s.held[node].Keys {
 		if h.ID != id {

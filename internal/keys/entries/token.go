@@ -63,7 +63,7 @@ func Digest(der []byte) string {
 // aside is appended to the label of a certificate that a later one has taken; see reconcile.Aside.
 const aside = " (earlier)"
 
-// IsAside reports whether a label is that of a certificate which has lost its own to a later one.
+// IsAside reports whether a certificate got this label because a later one has taken its original label.
 func IsAside(label string) bool { return strings.HasSuffix(label, aside) }
 
 // Label returns the name by which entries know the label of a certificate.

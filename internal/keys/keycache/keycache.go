@@ -1,4 +1,4 @@
-// Package keycache keeps something that is derived from the copies of each key in a slot, and derives it again only for keys whose
+// Package keycache caches a value that is derived from the copies of each key in a slot, and derives it again only for keys whose
 // copies have changed. A state is immutable and shares the maps that a command has not changed, so only the others are read.
 package keycache
 

@@ -46,7 +46,7 @@ func (f *file) addPKCS7(signed items) error {
 	return nil
 }
 
-// sort divides the certificates of a file by what they are to the key.
+// sort classifies the certificates of a file by their relation to the key.
 func (k *Key) sort(all [][]byte) {
 	own := k.Public.DER()
 	for _, der := range all {

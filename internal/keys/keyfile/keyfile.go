@@ -62,7 +62,7 @@ type file struct {
 	keys    []entry
 	certs   [][]byte
 	curve   []byte // of an EC PARAMETERS block
-	instead string // what the file is, if it turns out to have no key
+	instead string // the type of the file, reported if it has no key
 }
 
 // An entry is a key that was found. It is decrypted and parsed only if it is chosen.
@@ -125,8 +125,8 @@ func (f *file) choose(choice string) (entry, error) {
 	return entry{}, errors.New(cause + ". Choose one:" + f.list(names))
 }
 
-// choices are the names of the keys, or their numbers unless each has a name of its own. The two are never mixed,
-// because keytool names keys "1" and "2".
+// choices returns the names of the keys, or their numbers unless each has a name of its own. The two are never mixed, because keytool
+// names keys "1" and "2".
 func (f *file) choices() []string {
 	var names, numbers []string
 	for i, e := range f.keys {
@@ -189,7 +189,7 @@ func (f *file) noKey() error {
 	return errors.New("there is no private key in this file: it is not PKCS #12, PKCS #8, PEM, OpenSSH or JWK")
 }
 
-// damaged is the error for a part of a file that does not have the structure that it must have.
+// damaged returns the error for a malformed part of a file.
 func damaged(part string) error {
 	return fmt.Errorf("%s is damaged or cut off: copy or export the file again", part)
 }

@@ -47,7 +47,7 @@ func (f *file) openSSH(content []byte) (*Key, error) {
 	return f.fromLibrary(key)
 }
 
-// checkSSH names what the library does not read, from the part of the file that is not encrypted.
+// checkSSH rejects what the library cannot read, based on the unencrypted part of the file.
 func (f *file) checkSSH(content []byte) error {
 	const bcryptWork = 50_000 // of one round; this allows fewer than the library does
 	in := cryptobyte.String(bytes.TrimPrefix(content, []byte("openssh-key-v1\x00")))

@@ -15,7 +15,7 @@ import (
 
 var errPassword = errors.New("the password is wrong")
 
-// A password is what a person typed, in all the encodings that programs have derived keys from.
+// A password holds a password in all the encodings that programs have derived keys from.
 type password struct {
 	octets [][]byte // for PKCS #5 and PEM
 	bmp    [][]byte // for the key derivation of PKCS #12

@@ -37,7 +37,7 @@ type pfx struct {
 	shrouded []value  // encrypted keys
 }
 
-// scanPKCS12 first reads what needs no password, so that nobody is asked for one in vain.
+// scanPKCS12 reads the unencrypted parts first, to avoid needless password prompts.
 func (f *file) scanPKCS12(l items) error {
 	outer := l[1].items()
 	if outer.at(0).oid() == oidSignedData {

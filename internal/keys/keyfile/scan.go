@@ -58,7 +58,7 @@ func (f *file) scanBinary(data []byte) error {
 	return nil
 }
 
-// object takes what an element contains, and reports whether it has a known structure.
+// object collects the contents of an element, and reports whether it has a known structure.
 func (f *file) object(v value, name string) (known bool, err error) {
 	l := v.items()
 	switch {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// sealed is data that a password encrypts.
+// sealed is password-encrypted data.
 type sealed struct {
 	kdf   kdf
 	suite suite
@@ -40,7 +40,8 @@ var (
 	pbes2Suites = map[string]suite{nistAES + "2": aes128, nistAES + "22": aes192, nistAES + "42": aes256, "1.2.840.113549.3.7": des3, "1.3.14.3.2.7": des1}
 	gcmKeySizes = map[string]int{nistAES + "6": 16, nistAES + "26": 24, nistAES + "46": 32}
 	rc2Versions = map[int]int{0: 32, 160: 40, 120: 64, 58: 128} // effective bits (RFC 8018, appendix B.2.3)
-	pemSuites   = map[string]suite{"AES-128-CBC": aes128, "AES-192-CBC": aes192, "AES-256-CBC": aes256, "DES-EDE3-CBC": des3, "DES-EDE-CBC": des2Key, "DES-CBC": des1}
+	pemSuites   = map[string]suite{"AES-128-CBC": aes128, "AES-192-CBC": aes192, "AES-256-CBC": aes256,
+		"DES-EDE3-CBC": des3, "DES-EDE-CBC": des2Key, "DES-CBC": des1}
 )
 
 // newSealed reads a scheme of PKCS #5 or PKCS #12.

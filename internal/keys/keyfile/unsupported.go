@@ -137,7 +137,7 @@ func (f *file) foreignText(text string) error {
 
 var plainWord = regexp.MustCompile(`^[\w./:@+-]+$`)
 
-// quoted is a word for the shell.
+// quoted returns s as one shell word.
 func quoted(s string) string {
 	if plainWord.MatchString(s) {
 		return s

@@ -10,10 +10,10 @@ import (
 // Protocol is the first protocol of the cluster in which nodes follow this rule.
 const Protocol = 4
 
-// A Version is the index of the log entry that reported a change. Zero means that nobody has changed the part since it was first seen.
+// A Version is the index of the log entry that reported a change. Zero means that the part has not changed since it was first seen.
 type Version uint64
 
-// Versions that are no index of a report: the first entries of a log create the cluster.
+// Versions that are not the index of a report: the first entries of a log create the cluster.
 const (
 	superseded Version = 1         // a name from an old package, of which it is only known that it was changed again
 	inherited  Version = 2         // the last change before protocol 4
@@ -26,7 +26,7 @@ type Name struct {
 	Version Version `json:"version,omitempty"`
 }
 
-// after reports whether n replaces other. Only names that nobody has ever changed are not ordered.
+// after reports whether n replaces other. Only names that were never changed are not ordered.
 func (n Name) after(other Name) bool {
 	return n.Version > other.Version || n.Version == other.Version && n.Version > 0 && n.Digest > other.Digest
 }
@@ -39,7 +39,7 @@ type Object struct {
 	Digest string `json:"digest"`
 	By     string `json:"by,omitempty"` // digest of the name of its issuer; empty if it is self-signed
 	Label  Name   `json:"label,omitzero"`
-	// Origin is what Label was at first. Certificates that were given the same label share it, and are renamed together.
+	// Origin is the initial Label. Certificates that were given the same label share it, and are renamed together.
 	Origin   Name    `json:"origin,omitzero"`
 	Added    Version `json:"added,omitempty"`
 	Removed  Version `json:"removed,omitempty"`  // zero while it is on the token
@@ -59,7 +59,7 @@ type Issuer struct {
 	Beside  bool   `json:"beside,omitempty"`  // it has the ID of the key, and goes with it whatever it has issued
 }
 
-// An Entry is what programs find a key by on one token, with the version of each part.
+// An Entry holds the names and objects by which programs find a key on one token, with the version of each part.
 type Entry struct {
 	ID      Name     `json:"id"`
 	Label   Name     `json:"label"`

@@ -2,8 +2,8 @@ package reconcile
 
 import "slices"
 
-// Follow returns what a copy becomes with a package that contains offered. Only parts that the goal has are taken, so a package
-// can be outdated in any way. A sender calls it to learn whether its package would help, a receiver to change its token.
+// Follow returns the entry of a copy after the import of a package that contains offered. Only parts that the goal has are taken, so a
+// package can be outdated in any way. A sender calls it to learn whether its package would help, a receiver to change its token.
 func (g Goal) Follow(mine, offered Entry) Entry {
 	to := mine.clone()
 	to.ID, to.Label = follow(mine.ID, g.ID, offered.ID), follow(mine.Label, g.Label, offered.Label)
@@ -51,7 +51,7 @@ func follow(mine, want, offered Name) Name {
 	return mine
 }
 
-// clashes reports whether a new object would share a label for now that it is not to share. It then waits for the right labels.
+// clashes reports whether a new object would temporarily share a label that it must not share. It then waits for the right labels.
 func (g Goal) clashes(e Entry, o Object) bool {
 	mine := g.Object(o.Digest).Label
 	return !o.Label.aside() && slices.ContainsFunc(e.held(), func(other Object) bool {
@@ -79,7 +79,7 @@ func (g Goal) remove(to *Entry, offered Entry) {
 	}
 }
 
-// A Part is what a Difference is about.
+// A Part identifies the part of an entry that differs.
 type Part int
 
 // The parts of an entry.
@@ -103,7 +103,7 @@ const (
 	Deleted              // the object was deleted from this token, and is not copied back
 )
 
-// A Difference is one way in which a copy is not like the goal.
+// A Difference is one way in which a copy differs from the goal.
 type Difference struct {
 	Part   Part
 	Kind   Kind

@@ -13,14 +13,14 @@ type Copy struct {
 	Bare bool
 }
 
-// A Goal is what all copies of a key are to become.
+// A Goal is the state to which all copies of a key converge.
 type Goal struct {
 	Entry // its removed objects are those that every node removes; its issuers are those of all copies
 
 	copies []Copy
 }
 
-// Merge returns the goal of some copies: for each part, the latest version. Of names that nobody has changed, the first copy's counts.
+// Merge returns the goal of some copies: for each part, the latest version. For names that were never changed, the first copy wins.
 func Merge(copies ...Copy) Goal {
 	g := Goal{copies: copies}
 	var removed Entry
@@ -169,7 +169,7 @@ func (g Goal) unchanged(o Object) Name {
 	return label
 }
 
-// known returns a name that is no change, with the version that follows from the latest one.
+// known returns a name that does not count as a change, with a version derived from the latest one.
 func known(seen, latest Name) Name {
 	if seen.Digest == latest.Digest {
 		return latest

@@ -149,8 +149,8 @@ func (g Goal) remember(e *Entry) {
 	}
 }
 
-// A Change is what a node writes to its token in order to follow other nodes. The node stores it first, so that it does not take
-// its own writes for those of a program, also after a crash.
+// A Change holds the writes that a node makes to its token in order to follow other nodes. The node stores it first, so that it does
+// not mistake its own writes for those of a program, also after a crash.
 type Change struct {
 	From Entry `json:"from"`
 	To   Entry `json:"to"`
@@ -162,8 +162,8 @@ func (c Change) Reached(seen Entry, stored func(digest string) bool) Entry {
 	return c.reached(seen, stored, false)
 }
 
-// ReadBack is Reached right after the writes. A name that is neither the old nor the new one is then what the module has made of
-// the new one. It keeps the old version, so that it is not copied to other nodes.
+// ReadBack is Reached right after the writes. A name that is neither the old nor the new one is then the module's normalization of the
+// new one. It keeps the old version, so that it is not copied to other nodes.
 func (c Change) ReadBack(seen Entry, stored func(digest string) bool) Entry {
 	return c.reached(seen, stored, true)
 }

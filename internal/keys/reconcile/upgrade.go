@@ -2,9 +2,9 @@ package reconcile
 
 import "slices"
 
-// Earlier is what protocol 3 knows of a copy.
+// Earlier holds the data that protocol 3 records for a copy.
 type Earlier struct {
-	Latest bool // somebody changed it after its first report, and no other copy later
+	Latest bool // it was changed after its first report, and no other copy was changed later
 	Oldest bool // the other copies were made from it
 
 	NewID, NewLabel bool     // since its last report

@@ -55,7 +55,7 @@ func (s Source) Export(ctx context.Context, to Address) (*Export, error) {
 	return nil, cmp.Or(failed, ErrNoScheme)
 }
 
-// candidates returns the schemes to try. That is one for a tested token, so that a passing fault changes no key's way.
+// candidates returns the schemes to try. That is one for a tested token, so that a transient fault cannot change the scheme.
 func candidates(schemes []string, preferred string) []string {
 	switch {
 	case schemes == nil:

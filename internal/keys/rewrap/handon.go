@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// ErrNoRelay says that the admin token refuses its part.
+// ErrNoRelay means that the admin token refuses to rewrap package keys.
 var ErrNoRelay = errors.New("the node's admin token cannot pass its keys on by RSA-OAEP with SHA-256")
 
 // An Opener has the private key of an address in the admin token: an open backup key, or a relay.
@@ -44,7 +44,7 @@ func HandOn(ctx context.Context, by Opener, from, to Address, parcels ...Parcel)
 	return handed, nil
 }
 
-// Reaches returns ErrNoRelay if the admin token refuses to hand package keys on from the backup key to a transport key. It tries that
+// Reaches returns ErrNoRelay if the admin token refuses to rewrap package keys from the backup key to a transport key. It tries that
 // with a package key that protects nothing. Other faults are left to the real attempt.
 func Reaches(ctx context.Context, admin func() (*hsm.Token, error), transport []byte) error {
 	if SchemeOf(transport) == hsm.Scheme {
@@ -79,13 +79,13 @@ func trial(ctx context.Context, admin func() (*hsm.Token, error), transport []by
 	return err
 }
 
-// What modules return for RSA-OAEP with a hash that they lack.
+// The errors that modules return for RSA-OAEP with an unsupported hash.
 const (
 	argumentsBad     = 0x07 // CKR_ARGUMENTS_BAD
 	parameterInvalid = 0x71 // CKR_MECHANISM_PARAM_INVALID
 )
 
-// explain adds ErrNoRelay to the error of an admin token that refuses RSA, as opposed to one that is out of order.
+// explain adds ErrNoRelay to the error of an admin token that refuses RSA, as opposed to one that has failed.
 func explain(scheme string, err error) error {
 	e, ok := errors.AsType[*hsm.Error](err)
 	if ok && scheme == hsm.SchemeRSA && (e.Code == hsm.Unsupported || e.Code == hsm.BadWrapped || e.RV == argumentsBad || e.RV == parameterInvalid) {

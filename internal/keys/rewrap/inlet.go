@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// An Inlet is the transport key by which a token takes parcels.
+// An Inlet is the transport key with which a token receives parcels.
 type Inlet struct {
 	Public []byte
 
@@ -61,7 +61,7 @@ func agrees(ctx context.Context, token *hsm.Token, point []byte) bool {
 	return err == nil
 }
 
-// Open hands a parcel on to the token, and opens its package key there. Close the result.
+// Open rewraps a parcel for the token, and opens its package key there. Close the result.
 func (in Inlet) Open(ctx context.Context, by Opener, from Address, p Parcel) (*hsm.Import, error) {
 	to := from.Via(in.Public)
 	handed, err := HandOn(ctx, by, from, to, p)

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A Parcel is keys under one package key, which is wrapped for one Address.
+// A Parcel holds keys under one package key, which is wrapped for one Address.
 type Parcel struct {
 	Ephemeral  []byte // none by RSA
 	PackageKey []byte
@@ -17,7 +17,7 @@ type Parcel struct {
 	Keys       []syncpkg.Key
 }
 
-// An Address is whom a package key is wrapped for, and in which package.
+// An Address identifies the receiver for which a package key is wrapped, and the package.
 type Address struct {
 	Header    syncpkg.Header
 	Receiver  string
@@ -57,7 +57,7 @@ func (a Address) Wrap(ctx context.Context, exp *hsm.Export) (p Parcel, err error
 	return p, err
 }
 
-// Bond returns what Parcel.Bond must be for the package key of an export.
+// Bond returns the expected Parcel.Bond for the package key of an export.
 func (a Address) Bond(ctx context.Context, exp *hsm.Export) ([]byte, error) {
 	if !a.Bonded || SchemeOf(a.Transport) == hsm.Scheme {
 		return nil, nil

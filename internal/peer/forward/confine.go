@@ -11,8 +11,8 @@ import (
 	"golang.org/x/net/html/atom"
 )
 
-// A Confinement makes what another node has drawn safe to show within this node's console. That node may be compromised, and the page
-// has the session of this one: so it gets no scripts, styles or embedded content, and its forms go nowhere but back to it.
+// A Confinement makes HTML from another node safe to show within this node's console. That node may be compromised, and the page has
+// the session of this one: so it gets no scripts, styles or embedded content, and its forms go nowhere but back to it.
 type Confinement struct {
 	Prefix string                 // of the addresses that lead to that node: /on/NODE
 	Base   *url.URL               // the page, as that node names it
@@ -35,7 +35,7 @@ var (
 	iconName = regexp.MustCompile(`#[a-z0-9-]+$`)
 )
 
-// HTML returns what is allowed of a block of a page.
+// HTML returns the allowed markup of a block of a page.
 func (c Confinement) HTML(block string) template.HTML {
 	root := &html.Node{Type: html.ElementNode, Data: "div", DataAtom: atom.Div}
 	nodes, err := html.ParseFragmentWithOptions(strings.NewReader(block), root, html.ParseOptionEnableScripting(false))
@@ -49,7 +49,7 @@ func (c Confinement) HTML(block string) template.HTML {
 	return template.HTML(b.String())
 }
 
-// write builds the markup anew, so that nothing of the input reaches the browser unescaped.
+// write rebuilds the markup, so that nothing of the input reaches the browser unescaped.
 func (c Confinement) write(b *strings.Builder, n *html.Node) {
 	switch {
 	case n.Type == html.TextNode:
@@ -78,7 +78,7 @@ func (c Confinement) write(b *strings.Builder, n *html.Node) {
 	}
 }
 
-// writeIcon draws this node's icon of the same name. Other graphics are left out.
+// writeIcon renders this node's icon of the same name. Other graphics are left out.
 func (c Confinement) writeIcon(b *strings.Builder, svg *html.Node) {
 	if use := svg.FirstChild; use != nil && use.Data == "use" && len(use.Attr) == 1 {
 		if name := iconName.FindString(use.Attr[0].Val); name != "" {

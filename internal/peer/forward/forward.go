@@ -1,8 +1,8 @@
-// Package forward carries a request to the console from the node where a person is logged in to another node, the target,
-// and brings the answer back.
+// Package forward carries a request to the console from the node where a user is logged in to another node, the target, and brings the
+// answer back.
 //
-// The node of the login vouches for who is logged in, and for nothing else: the target checks the login and the permission against
-// its own state. The node of the login in turn believes nothing of the answer: see Confine.
+// The node of the login vouches for who is logged in, and for nothing else: the target checks the login and the permission against its
+// own state. The node of the login in turn trusts nothing in the answer: see Confinement.
 package forward
 
 import (
@@ -30,10 +30,10 @@ type Peer struct {
 	stated statedKey // kept, so that the HSM signs it only once
 }
 
-// Around is what a Peer needs of its node.
+// Around holds the dependencies of a Peer.
 type Around struct {
 	Client  func() *http.Client        // authenticates both nodes
-	PeerOf  func(*http.Request) string // who has connected
+	PeerOf  func(*http.Request) string // returns the node that has connected
 	Seen    func(node string) acts.Seen
 	Console *atomic.Pointer[http.Handler] // runs requests; see Received
 	Refuses func() bool                   // the configuration forbids forwarded requests
@@ -46,7 +46,7 @@ type Around struct {
 // New returns the end of the route on the node h.
 func New(h *acts.Host, around Around) *Peer { return &Peer{h: h, around: around} }
 
-// A Request is what a browser has asked for, without its body.
+// A Request is a browser's request without its body.
 type Request struct {
 	Method      string `json:"method"` // GET or POST
 	URI         string `json:"uri"`    // path and query
@@ -54,7 +54,7 @@ type Request struct {
 	Login       Login  `json:"login"`
 }
 
-// A Login is a session of an account. Nobody else can have a request forwarded: no API token, and not root.
+// A Login is a session of an account. Only sessions can forward requests: API tokens and root cannot.
 type Login struct {
 	Account string `json:"account"`
 	Hash    string `json:"hash"`   // as in authn.Login
@@ -62,7 +62,7 @@ type Login struct {
 	Origin  string `json:"origin"` // address and browser, for the audit log
 }
 
-// A head goes before the body, which is bound to all of it.
+// A head precedes the body, which is bound to all of it.
 type head struct {
 	Cluster string `json:"cluster"`
 	From    string `json:"from"`
@@ -72,7 +72,7 @@ type head struct {
 	Request
 }
 
-// An Answer is what the console of the target has made of a request, unless that is a file.
+// An Answer is the response of the target's console, unless that is a file.
 type Answer struct {
 	Status int    `json:"status"`
 	Index  uint64 `json:"index"` // of the target's state afterwards
@@ -86,7 +86,7 @@ type Answer struct {
 	Approval  string `json:"approval,omitempty"`   // ID of the request for which the action waits
 	WrongCode bool   `json:"wrong_code,omitempty"` // a token has counted a failed attempt
 	Uncertain bool   `json:"uncertain,omitempty"`  // in spite of the error, the action may have been carried out
-	Unchanged string `json:"unchanged,omitempty"`  // says that the node has refused only because it already is as the form asks
+	Unchanged string `json:"unchanged,omitempty"`  // set if the node has refused only because it is already in the requested state
 }
 
 // A Page is a page without its frame.
@@ -115,7 +115,7 @@ type Link struct {
 	Path string `json:"path"`
 }
 
-// A FieldError is what was wrong with a form. Field is empty if no single field is to blame.
+// A FieldError is an error in a form. Field is empty if the error concerns no single field.
 type FieldError struct {
 	Field string `json:"field,omitempty"`
 	Text  string `json:"text"`
@@ -132,5 +132,5 @@ const (
 const (
 	maxHead   = 128 << 10 // an address of 32 KiB, escaped
 	maxAnswer = 16 << 20  // a page that lists 5,000 keys takes 3 MB
-	maxText   = 16 << 10  // a refusal, or a stated key
+	maxText   = 16 << 10  // a refusal, or a signed key
 )

@@ -24,7 +24,7 @@ type statedKey struct {
 	Signature []byte `json:"signature"`
 }
 
-// keyTimeout is how long a node may take to state its key.
+// keyTimeout limits the wait for a node's signed key.
 const keyTimeout = 15 * time.Second
 
 func (k statedKey) digest(cluster, node string) []byte {
@@ -70,8 +70,8 @@ func (p *Peer) stateKey() (statedKey, error) {
 	return stated, nil
 }
 
-// keyOf asks a node for its sealing key. It is asked before each form, because that also shows whether the node is there and would
-// take it, while it is still certain that nothing was done.
+// keyOf fetches a node's sealing key. That is done before each form, because it also shows whether the node is reachable and would
+// accept the form, while it is still certain that nothing was done.
 func (p *Peer) keyOf(ctx context.Context, node string) (hpke.PublicKey, error) {
 	ctx, cancel := context.WithTimeout(ctx, keyTimeout)
 	defer cancel()

@@ -19,7 +19,7 @@ type Outcome string
 // Outcomes. Nothing was done after Unchanged, Refused, Offline, Older and Skipped.
 const (
 	Done      Outcome = "done"
-	Unchanged Outcome = "unchanged" // the node already was as the form asks
+	Unchanged Outcome = "unchanged" // the node was already in the requested state
 	Waiting   Outcome = "waiting"   // for approval
 	Refused   Outcome = "refused"
 	Failed    Outcome = "failed"
@@ -43,7 +43,7 @@ type Result struct {
 	wrongCode bool
 }
 
-// mostLines bounds what is kept of each kind of text that a node answers with.
+// mostLines limits the lines that are kept of each kind of text from a node.
 const mostLines = 10
 
 // Lines returns texts of another node, limited in number and length.
@@ -58,7 +58,7 @@ func Lines(texts []string) []string {
 	return lines
 }
 
-// ResultOf judges the answer of a node to a form, or the error of Send. Only a node that says so has done it.
+// ResultOf classifies a node's answer to a form, or the error of Send. The outcome is Done only if the node says so.
 func ResultOf(node string, a Answer, err error) Result {
 	r := Result{Node: node, Outcome: Unknown, Reached: err == nil, Warnings: Lines(a.Warnings), wrongCode: a.WrongCode}
 	switch {
@@ -101,8 +101,8 @@ func (r *Result) judgeError(a Answer) {
 	}
 }
 
-// Each runs a form on one node after the other, so that each finds what those before it have done. If the form tries a code, it stops
-// once a token has refused that, or may have: a typing error must not use up an attempt on every token.
+// Each runs a form on one node after the other, so that each sees the earlier changes. If the form tries a code, it stops once a token
+// has refused that, or may have: a typing error must not use up an attempt on every token.
 func Each(nodes []string, triesCode bool, run func(node string) (Answer, error)) []Result {
 	var results []Result
 	stop := false
@@ -158,7 +158,7 @@ type Run struct {
 	Results []Result
 }
 
-// Remaining returns the nodes on which the form can be sent again. Where the outcome is unknown, people should look first.
+// Remaining returns the nodes on which the form can be sent again. Where the outcome is unknown, the user should check first.
 func (r Run) Remaining() []string {
 	var nodes []string
 	for _, result := range r.Results {
@@ -169,7 +169,6 @@ func (r Run) Remaining() []string {
 	return nodes
 }
 
-// mostRuns bounds the runs that are kept.
 const mostRuns = 100
 
 // Runs keeps the latest runs in memory. The zero value is ready to use.

@@ -10,8 +10,8 @@ import (
 )
 
 // A request is a series of frames, each after its length in four bytes: the head and, for POST, the encapsulated key of HPKE and the
-// chunks of the body. An empty chunk ends the body, so that one that was cut off is noticed. Mutual TLS is between the processes;
-// half of the sealing key is in the target's HSM, which keeps codes from whoever has only a TLS key.
+// chunks of the body. An empty chunk ends the body, so that one that was cut off is noticed. Mutual TLS is between the processes; half
+// of the sealing key is in the target's HSM, which keeps codes from an attacker who has only a TLS key.
 
 const (
 	chunkSize = 64 << 10

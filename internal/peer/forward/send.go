@@ -24,7 +24,7 @@ var (
 )
 
 const (
-	// lagLimit is how long either node waits until it knows what the other knows. After that it goes on with its own state.
+	// lagLimit limits how long either node waits to catch up with the other. It then continues with its own state.
 	lagLimit = 3 * time.Second
 
 	// silenceLimit is how long the target may be offline before a request to it is given up.
@@ -38,8 +38,8 @@ type File struct {
 	Size int64 // -1 if not known
 }
 
-// Send has a node run a request, and returns its answer or, for a download, a file that the caller must close.
-// body is read only for POST. If the node refuses to take requests from this one, the error is a refusal with its reason.
+// Send runs a request on a node, and returns its answer or, for a download, a file that the caller must close. body is read only for
+// POST. If the node refuses to take requests from this one, the error is a refusal with its reason.
 func (p *Peer) Send(ctx context.Context, node string, q Request, body io.Reader) (Answer, *File, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	go p.watch(ctx, node, cancel)
@@ -62,7 +62,7 @@ func (p *Peer) Send(ctx context.Context, node string, q Request, body io.Reader)
 	return a, nil, nil
 }
 
-// failureOf returns what a broken connection means for a request that was sent.
+// failureOf returns the error for a connection that broke after the request was sent.
 func failureOf(q Request) error {
 	if q.Method == http.MethodGet {
 		return ErrOffline
@@ -98,7 +98,7 @@ func (p *Peer) send(ctx context.Context, node string, q Request, body io.Reader)
 	return p.do(req, failureOf(q))
 }
 
-// do returns a response that comes from the other end of the route. failure is the error if it is not known what became of req.
+// do returns a response that comes from the other end of the route. failure is the error if the outcome of req is unknown.
 func (p *Peer) do(req *http.Request, failure error) (*http.Response, error) {
 	resp, err := p.around.Client().Do(req)
 	if e, ok := errors.AsType[bodyError](err); ok {
@@ -127,7 +127,7 @@ func (p *Peer) do(req *http.Request, failure error) (*http.Response, error) {
 	return nil, fmt.Errorf("%w: it answers %s", failure, resp.Status)
 }
 
-// watch gives up on a node that has gone without closing its connections.
+// watch cancels the request if the node goes offline without closing its connections.
 func (p *Peer) watch(ctx context.Context, node string, giveUp func()) {
 	began, tick := time.Now(), time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -144,7 +144,7 @@ func (p *Peer) watch(ctx context.Context, node string, giveUp func()) {
 }
 
 func (p *Peer) catchUp(ctx context.Context, index uint64) {
-	if p.h.Cluster.Status().Quorum { // or nothing will come
+	if p.h.Cluster.Status().Quorum { // without a majority, no entries will arrive
 		acts.AwaitState(ctx, p.h.Cluster, lagLimit, func(s *cluster.State) bool { return s.Index >= index })
 	}
 }

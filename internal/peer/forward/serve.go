@@ -23,7 +23,7 @@ type Incoming struct {
 
 type incomingKey struct{}
 
-// Received returns what belongs to a request that was forwarded to this node, and nil for any other.
+// Received returns the Incoming of a request that was forwarded to this node, and nil for any other.
 func Received(r *http.Request) *Incoming {
 	in, _ := r.Context().Value(incomingKey{}).(*Incoming)
 	return in
@@ -64,7 +64,7 @@ func refuse(w http.ResponseWriter, reason error) {
 	_, _ = io.WriteString(w, reason.Error())
 }
 
-// admit refuses a node that may not speak for people here.
+// admit refuses a node that may not forward requests to this one.
 func (p *Peer) admit(from string) error {
 	if p.around.Refuses() {
 		return fmt.Errorf("node %s is configured to refuse requests through other nodes", p.h.Name())
@@ -90,7 +90,7 @@ func (p *Peer) receive(r *http.Request) (*http.Request, error) {
 		return nil, err
 	}
 	var body io.Reader = http.NoBody
-	if h.Method == http.MethodPost { // looking changes nothing, and must work where the HSM or the clock is at fault
+	if h.Method == http.MethodPost { // GET changes nothing, and must work even if the HSM or the clock is faulty
 		if body, err = p.unseal(h, raw, r.Body); err != nil {
 			return nil, err
 		}
@@ -121,7 +121,7 @@ func (p *Peer) unseal(h head, raw []byte, frames io.Reader) (io.Reader, error) {
 	return body, p.seen.Add(h.From, h.Stamp, time.Now())
 }
 
-// Record notes in the audit log through which node a person has sent the form r. It comes before the entries of the action.
+// Record writes to the audit log through which node a user has sent the form r. It comes before the entries of the action.
 func (p *Peer) Record(r *http.Request) error {
 	in, act := Received(r), cluster.NoteForwarded
 	if p.h.State().Follows(&cluster.RecordNote{Act: act}) != nil { // during an upgrade

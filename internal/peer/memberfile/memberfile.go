@@ -1,5 +1,5 @@
-// Package memberfile keeps a note in the data directory that says under which name and addresses a node is a member, and where
-// its identity is. Unlike the node's database, it can be read while the daemon runs.
+// Package memberfile records a member's name, addresses and identity token in the data directory. Unlike the node's database, the file
+// can be read while the daemon runs.
 package memberfile
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A Note is what a member had when it last started.
+// A Note holds the settings with which a member last started.
 type Note struct {
 	Name        string `json:"name"`
 	PeerAddress string `json:"peer_address"`

@@ -11,14 +11,13 @@ import (
 )
 
 const (
-	// Life is how long a message is valid.
+	// Life is the validity period of a message.
 	Life = 2 * time.Minute
-	// Skew is how far the clocks of two nodes may differ.
+	// Skew is the tolerated difference between the clocks of two nodes.
 	Skew = 5 * time.Minute
 
 	nonceSize = 16
-	// mostSeen bounds the messages that are remembered.
-	mostSeen = 10_000
+	mostSeen  = 10_000
 )
 
 // A Stamp makes a message unique, and limits its life. The sender must bind it to the message.

@@ -1,5 +1,5 @@
-// Package sealedprobe lets a sealed node show that it runs. It cannot speak to other nodes, since its TLS key is sealed too, and a
-// restore must not take it for lost.
+// Package sealedprobe lets a sealed node show that it runs. It cannot connect to other nodes, since its TLS key is sealed too, and a
+// restore must not consider it lost.
 //
 // The exchange is one line in each direction, in the clear. The node answers only a caller that names its cluster. An answer proves
 // nothing, and can only make a restore refuse.
@@ -20,7 +20,7 @@ const (
 
 func question(cluster string) string { return "keyferry sealed? " + cluster + "\n" }
 
-// Answer says that a node of the cluster with this ID is sealed, until ln is closed.
+// Answer responds to probes for the cluster with this ID, until ln is closed.
 func Answer(ln net.Listener, cluster string) {
 	for {
 		c, err := ln.Accept()

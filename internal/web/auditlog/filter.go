@@ -76,8 +76,7 @@ func FormatBound(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// Matches reports whether the filter selects an entry. It looks for Text also in extra, which is
-// what the caller shows with the entry.
+// Matches reports whether the filter selects an entry. Text is also searched in extra, which the caller shows with the entry.
 func (f Filter) Matches(e cluster.Entry, extra string) bool {
 	switch {
 	case f.Result != "" && e.Result != f.Result, f.Who != "" && e.Actor.Name != f.Who && e.Actor.Token != f.Who,

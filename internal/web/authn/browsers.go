@@ -2,8 +2,7 @@ package authn
 
 import "strings"
 
-// BrowserName returns the family of a browser from its User-Agent. The result is one of a few fixed words,
-// never a stranger's text, because it goes into the audit log and onto pages.
+// BrowserName returns the browser family in a User-Agent. It is one of a few fixed words, because it goes into the audit log and pages.
 func BrowserName(agent string) string {
 	// The order matters: most browsers claim to be several others too.
 	for _, b := range []struct{ token, name string }{

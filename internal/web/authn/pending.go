@@ -45,8 +45,8 @@ func (p *Pending) Key(r *http.Request) string {
 	return hashCookie(cookie.Value)
 }
 
-// A PendingTable keeps one value for each browser for a few minutes. When it is full, the oldest value is
-// dropped: strangers who fill it can make others start again, and no more.
+// A PendingTable keeps one value for each browser for a few minutes. When it is full, the oldest value is dropped: an attacker who
+// fills it can only make others start again.
 type PendingTable[T any] struct {
 	capacity int
 
@@ -86,7 +86,7 @@ func (p *PendingTable[T]) Put(key string, v T) {
 // Get returns the value under key. The empty key has none.
 func (p *PendingTable[T]) Get(key string) (v T, ok bool) { return p.get(key, false) }
 
-// Take is like Get but removes the value, for what is valid for one try.
+// Take is like Get but removes the value, which is valid for one try.
 func (p *PendingTable[T]) Take(key string) (v T, ok bool) { return p.get(key, true) }
 
 func (p *PendingTable[T]) get(key string, remove bool) (v T, ok bool) {

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/people"
 )
 
-// A Login is the data of a console session: who logged in, how, and from where. It is zero if nobody has.
+// A Login is the data of a console session: who logged in, how, and from where. It is zero before a login.
 type Login struct {
 	Account string
 	Time    time.Time // when the last factor was checked
@@ -38,8 +38,7 @@ func (l Login) ValidFor(a cluster.Account) bool {
 // Fresh reports whether the login was at most FreshLogin ago.
 func (l Login) Fresh() bool { return time.Since(l.Time) <= FreshLogin }
 
-// Renewed returns the login made valid for a again, after a change that ended all sessions of the account.
-// It is no fresher than l.
+// Renewed returns l made valid for a again, after a change that ended all sessions of the account. It is no fresher than l.
 func (l Login) Renewed(a cluster.Account) Login {
 	l.Hash, l.Epoch = a.Hash, a.SessionEpoch
 	return l
@@ -62,7 +61,7 @@ func NewSessions(n *node.Node) *Sessions {
 	return &Sessions{NewStore[Login](n.Name(), idle), n}
 }
 
-// ShortID returns the part of a session's ID by which people and other nodes name it.
+// ShortID returns the part of a session's ID by which users and other nodes name it.
 func ShortID(id string) string { return id[:min(len(id), 16)] }
 
 // Sessions lists the valid sessions of an account, the most recently used first.

@@ -24,7 +24,6 @@ type Store[T any] struct {
 	live map[string]*storedSession // by hashCookie
 }
 
-// storedSession is what a Store keeps between requests.
 type storedSession struct {
 	began, seen time.Time
 	values      map[any]any // as in sessions.Session: the data under dataKey, and flashes
@@ -116,8 +115,7 @@ func (s *Session[T]) Flashes(kind string) []string {
 // backgroundHeader marks a request by a page that keeps itself up to date.
 const backgroundHeader = "Keyferry-Live"
 
-// IsBackground reports whether a page made the request automatically. Such a request does not keep a session from
-// ending, or a screen that nobody sits at would stay logged in.
+// IsBackground reports whether a page sent the request automatically. That does not extend the session, so unattended screens log out.
 func IsBackground(r *http.Request) bool {
 	return r.Header.Get(backgroundHeader) != "" || strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 }

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// A Throttle limits guesses of passwords, codes and tokens by address. Accounts have a limit of their own in
-// package people; this one keeps a stranger from trying many accounts.
+// A Throttle limits guesses of passwords, codes and tokens by address. Accounts have a limit of their own in package people; this one
+// keeps an attacker from trying many accounts.
 type Throttle struct {
 	mu       sync.Mutex
 	limiters map[netip.Prefix]*rate.Limiter
@@ -70,7 +70,7 @@ func (t *Throttle) makeRoom() bool {
 	return len(t.limiters) < maxAddresses
 }
 
-// Network returns what one party is likely to hold: an IPv4 address, or the /64 of an IPv6 address.
+// Network returns the addresses that one party is likely to control: an IPv4 address, or the /64 of an IPv6 address.
 func Network(address string) netip.Prefix {
 	a, err := netip.ParseAddr(address)
 	if err != nil {

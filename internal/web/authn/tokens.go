@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// TokenPrefix starts the secret of every API token, so that people and secret scanners recognize it.
+	// TokenPrefix starts the secret of every API token, so that users and secret scanners recognize it.
 	TokenPrefix = "kfa_"
 
 	// signingPrefix starts the access token of a signing client.
 	signingPrefix = "kfs_"
 
-	// DefaultTokenDays and MaxTokenDays are how long a token is valid by default, and at most.
+	// DefaultTokenDays and MaxTokenDays are the default and the maximum validity of a token.
 	DefaultTokenDays = 90
 	MaxTokenDays     = 365
 )
@@ -110,7 +110,7 @@ type TokenRequest struct {
 }
 
 // CreateToken creates a token for the actor's account and returns its secret, which is stored nowhere. The caller must have verified
-// that the person has just logged in.
+// that the user has just logged in.
 //
 // If the error is cluster.NeedsApproval, the token and its secret are returned too, and work once the request is approved.
 // With any other error there is no secret. [cluster.FieldOf] names the field of req that an error is about.
@@ -168,8 +168,8 @@ func refuseSecret(name string) error {
 	return nil
 }
 
-// ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Anyone who manages
-// accounts gets all of them, any other person their own, and any other token only itself.
+// ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Anyone who
+// manages accounts gets all of them, any other user their own, and any other token only itself.
 func ListTokens(s *cluster.State, actor cluster.Actor, node string, now time.Time) []Token {
 	all := cluster.Authorize(s, actor, node, cluster.MayManageAccounts, "") == nil
 	tokens := []Token{}
@@ -201,7 +201,9 @@ func RevokeToken(ctx context.Context, r Replica, actor cluster.Actor, node, id s
 	tokens := ListTokens(r.State(), actor, node, now)
 	i := slices.IndexFunc(tokens, func(t Token) bool { return t.ID == strings.TrimSpace(id) })
 	if i < 0 {
-		return Token{}, &cluster.Error{Code: cluster.NotFound, Message: "there is no API token with this ID that you may revoke: an ID is the name, a dot and eight characters. It may have been revoked already"}
+		return Token{}, &cluster.Error{Code: cluster.NotFound,
+			Message: "there is no API token with this ID that you may revoke: an ID is the name, a dot and eight characters. " +
+				"It may have been revoked already"}
 	}
 	if _, err := r.Apply(ctx, &cluster.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, actor); err != nil {
 		return Token{}, err

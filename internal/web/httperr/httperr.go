@@ -1,8 +1,7 @@
-// Package httperr decides what a caller is told about an error: the HTTP status, the API's code
-// and a message. Pages and the API share it.
+// Package httperr maps errors to the HTTP status, API code and message that a caller gets. Pages and the API share it.
 //
-// Only errors that are written for people keep their text. Any other becomes an internal error,
-// because its text may contain paths or other details of the node.
+// Only errors that are written for users keep their text. Any other becomes an internal error, because its text may contain paths or
+// other details of the node.
 package httperr
 
 import (
@@ -26,7 +25,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// A Response is what a caller is told about an error.
+// A Response describes an error to the caller.
 type Response struct {
 	Status     int
 	Code       api.Code
@@ -65,8 +64,7 @@ func TooManyAttempts(retryAfter time.Duration) error {
 	return &Error{http.StatusTooManyRequests, api.Throttled, retryAfter, errors.New("too many attempts from your address: wait a moment and try again")}
 }
 
-// Expose lets the caller see the text of any error. It is for administrators who set up a node,
-// and need to know why that fails.
+// Expose lets the caller see the text of any error. It is for administrators who need to know why the setup of a node fails.
 func Expose(err error) error {
 	if err == nil || Classify(err).Code != api.Internal {
 		return err
@@ -74,10 +72,10 @@ func Expose(err error) error {
 	return &Error{Status: http.StatusConflict, Code: api.Refused, Err: err}
 }
 
-// crowdWait is about the time that it takes to check the passwords of all who wait to log in.
+// crowdWait is roughly the time needed to check the passwords of a full login queue.
 const crowdWait = 5 * time.Second
 
-// Classify returns what the caller is told about err.
+// Classify returns the response for err.
 func Classify(err error) Response {
 	text := err.Error()
 	if e, ok := errors.AsType[*Error](err); ok {
@@ -155,9 +153,11 @@ func classifySentinel(err error) Response {
 	case acts.IsRefusal(err):
 		return Response{http.StatusConflict, api.Refused, text, 0}
 	case errors.Is(err, syscall.ENOSPC):
-		return Response{http.StatusInsufficientStorage, api.DiskFull, "the disk of this node is full: free some space, check whether the action was completed, and repeat it if not", 0}
+		return Response{http.StatusInsufficientStorage, api.DiskFull,
+			"the disk of this node is full: free some space, check whether the action was completed, and repeat it if not", 0}
 	case errors.Is(err, syscall.EIO):
-		return Response{http.StatusInternalServerError, api.DiskError, "the disk of this node failed to write: check whether the action was completed, and have the disk checked", 0}
+		return Response{http.StatusInternalServerError, api.DiskError,
+			"the disk of this node failed to write: check whether the action was completed, and have the disk checked", 0}
 	case errors.Is(err, hsm.Internal):
 	case fromHSM:
 		return Response{http.StatusServiceUnavailable, api.Unavailable, text, 0}

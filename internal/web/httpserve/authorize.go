@@ -13,8 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node"
 )
 
-// Authorize is cluster.Authorize, with a refusal that names the missing role. The decision that
-// counts is made when a command is applied; this one comes earlier.
+// Authorize is cluster.Authorize with a refusal that names the missing role. The binding check follows when a command is applied.
 func Authorize(m *node.Member, actor cluster.Actor, p cluster.Permission, slot string) error {
 	s := m.State()
 	err := cluster.Authorize(s, actor, m.Name(), p, slot)
@@ -38,12 +37,12 @@ func Authorize(m *node.Member, actor cluster.Actor, p cluster.Permission, slot s
 	return httperr.New(http.StatusForbidden, api.Denied, "you need the role %s%s to %s", strings.Join(roles, " or "), where, strings.ToLower(what[:1])+what[1:])
 }
 
-// lacksRole reports whether a missing role is the reason for a refusal of a person who is logged in.
+// lacksRole reports whether a missing role is the reason for a refusal of a logged-in user.
 func lacksRole(refusal error, s *cluster.State, actor cluster.Actor, slot string) bool {
 	account, known := s.Accounts[actor.Name]
 	if actor != (cluster.Actor{Kind: cluster.ByAccount, Name: actor.Name}) || !known || account.Disabled || account.MustChange {
 		return false
 	}
-	reserved := s.Slots[slot].Refuses(actor) // for other people
+	reserved := s.Slots[slot].Refuses(actor) // for other accounts
 	return reserved == nil || !errors.Is(refusal, cluster.Denied) || refusal.Error() != reserved.Error()
 }

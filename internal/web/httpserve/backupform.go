@@ -14,8 +14,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// MaxBackupFields limits what a form keeps in memory. It is enough for the file, the code and each
-// slot of the largest backup.
+// MaxBackupFields limits the fields that a form keeps in memory. It allows the file, the code and each slot of the largest backup.
 const MaxBackupFields = 1000
 
 // OpenBackup reads an api.BackupForm from the request, and opens the backup to restore keys.

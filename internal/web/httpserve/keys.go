@@ -13,13 +13,12 @@ import (
 )
 
 const (
-	// ListKeysTimeout is how long a token may take to list its keys: 5,000 take half a second.
+	// ListKeysTimeout limits the listing of a token's keys: 5,000 take half a second.
 	ListKeysTimeout = 10 * time.Second
 
-	// CreateKeyTimeout is how long a token may take to create a key: RSA keys on smart cards take minutes.
+	// CreateKeyTimeout limits the creation of a key: RSA keys on smart cards take minutes.
 	CreateKeyTimeout = 6 * time.Minute
 
-	// receiptTimeout is how long another node may take to send a receipt.
 	receiptTimeout = 5 * time.Second
 )
 

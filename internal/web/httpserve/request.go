@@ -17,21 +17,20 @@ import (
 )
 
 const (
-	// BodyTimeout is how long a form or a JSON body may take: 512 KiB at 250 kbit/s.
+	// BodyTimeout limits the reading of a form or a JSON body: 512 KiB at 250 kbit/s.
 	BodyTimeout = 20 * time.Second
 
-	// TransferTimeout is how long an upload or a download may take: a package of 64 MiB at 1 Mbit/s.
+	// TransferTimeout limits an upload or a download: a package of 64 MiB at 1 Mbit/s.
 	TransferTimeout = 10 * time.Minute
 
-	// ModuleTimeout is how long a request may take that loads a PKCS#11 library.
+	// ModuleTimeout limits a request that loads a PKCS#11 library.
 	ModuleTimeout = time.Minute
 
-	// RestartTimeout is longer than the node lets the restart of an application take. A rollout in Kubernetes takes minutes.
+	// RestartTimeout exceeds the node's timeout for restarting an application. A rollout in Kubernetes takes minutes.
 	RestartTimeout = 6 * time.Minute
 )
 
-// UnescapeParams decodes the parameters of the path. Echo leaves them escaped if the escaped path
-// differs from the plain one, as it does for a label with a slash.
+// UnescapeParams decodes the path parameters. Echo leaves them escaped if the raw path differs, as for a label with a slash.
 func UnescapeParams(c echo.Context) error {
 	if c.Request().URL.RawPath == "" {
 		return nil

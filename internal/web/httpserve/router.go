@@ -1,5 +1,4 @@
-// Package httpserve has the request handling that the console's pages and the API share: logging,
-// limits, authorization and downloads.
+// Package httpserve has the request handling that pages and the API share: logging, limits, authorization and downloads.
 package httpserve
 
 import (
@@ -20,7 +19,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// Config is what a router needs.
+// Config configures a router.
 type Config struct {
 	Log           *slog.Logger
 	WebURL        string                     // of this node's console
@@ -52,7 +51,7 @@ func LogActor(c echo.Context, a cluster.Actor) {
 // LogQuietly logs a request at the debug level, like those that change nothing.
 func LogQuietly(c echo.Context) { c.Set(quietKey, true) }
 
-// loggedPath returns the beginning of the path. Queries are not logged, because people type names into filters.
+// loggedPath returns the beginning of the path. Queries are not logged, because users type names into filters.
 func loggedPath(r *http.Request) string {
 	const most = 200
 	path := []rune(authn.Redact(r.URL.Path))
@@ -125,8 +124,7 @@ func originOf(address string) string {
 	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), ":443")
 }
 
-// Report returns what the caller is told about err, and sets Retry-After. It logs an internal
-// error under a reference, which is in the message.
+// Report returns the response for err, and sets Retry-After. It logs an internal error with a reference that the message repeats.
 func Report(c echo.Context, log *slog.Logger, err error) httperr.Response {
 	r := httperr.Classify(err)
 	r.Message = authn.Redact(r.Message)

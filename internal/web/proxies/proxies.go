@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Trusted are the proxies whose X-Forwarded-For is believed.
+// Trusted are the proxies whose X-Forwarded-For is accepted.
 type Trusted []netip.Prefix
 
 // Parse reads IP addresses and networks in CIDR notation.
@@ -32,9 +32,9 @@ func Parse(list []string) (Trusted, error) {
 	return t, nil
 }
 
-// Client returns who has sent a request that came from peer with these lines of X-Forwarded-For, and whether a trusted proxy has named
-// them. Each proxy appends the address of its own client, so the rightmost entry that is not a trusted proxy is the last one that
-// nobody could forge. The address is invalid if peer has none.
+// Client returns the client of a request from peer with these X-Forwarded-For lines, and whether a trusted proxy has named it. Each
+// proxy appends the address of its own client, so the rightmost entry that is not a trusted proxy is the last one that cannot be
+// forged. The address is invalid if peer has none.
 func (t Trusted) Client(peer string, forwardedFor []string) (client netip.Addr, forwarded bool) {
 	client = address(peer)
 	if !t.has(client) {
@@ -66,5 +66,5 @@ func address(text string) netip.Addr {
 	return plain(a)
 }
 
-// plain also drops the zone, which can be any text.
+// plain unmaps an address and drops its zone, which can be any text.
 func plain(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }

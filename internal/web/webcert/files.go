@@ -130,7 +130,8 @@ func unreadable(path string, err error) *Error {
 		if u, err := user.LookupId(name); err == nil {
 			name = u.Username
 		}
-		return refuse(fmt.Sprintf(`Give that user access to the file and the directories above it, or use a copy, and repeat this after each renewal: "install -m 640 -g keyferry %s /etc/keyferry/".`, quoted(path)),
+		return refuse(fmt.Sprintf(`Give that user access to the file and the directories above it, or use a copy, `+
+			`and repeat this after each renewal: "install -m 640 -g keyferry %s /etc/keyferry/".`, quoted(path)),
 			"the user %s is not allowed to read %s", name, path)
 	case errors.Is(err, fs.ErrNotExist):
 		if target, err := os.Readlink(path); err == nil {
@@ -173,7 +174,6 @@ func convert(path, cause, command, extension string) *Error {
 
 var plainWord = regexp.MustCompile(`^[\w./:@+-]+$`)
 
-// quoted returns a word for the shell.
 func quoted(s string) string {
 	if plainWord.MatchString(s) {
 		return s

@@ -43,8 +43,8 @@ func (c *Certificate) Covers(host string) bool {
 // Expired reports whether the certificate's validity has ended.
 func (c *Certificate) Expired(now time.Time) bool { return now.After(c.Expires) }
 
-// Due reports whether the certificate should have been renewed by now. certbot and step renew with a third of the lifetime left, so
-// at a sixth they have failed for a while. People who renew by hand need no more than a month.
+// Due reports whether the certificate should have been renewed by now. certbot and step renew with a third of the lifetime left, so at
+// a sixth they have failed for a while. Administrators who renew by hand need no more than a month.
 func (c *Certificate) Due(now time.Time) bool {
 	return c.Expires.Sub(now) < min(c.Expires.Sub(c.NotBefore)/6, 30*24*time.Hour)
 }
@@ -71,14 +71,16 @@ func (f Files) load(now time.Time) (*pair, *Error) {
 	}
 	leaf, key := found.leaf(now)
 	if leaf == nil {
-		return nil, refuse("If only one of the files has been renewed, replace the other one, too.", "the key in %s does not belong to any certificate in %s", f.keyPath(), f.Certificate)
+		return nil, refuse("If only one of the files has been renewed, replace the other one, too.",
+			"the key in %s does not belong to any certificate in %s", f.keyPath(), f.Certificate)
 	}
 	chain, chainErr := found.chain(leaf, now)
 	if err := cmp.Or(checkKey(key), checkPurpose(leaf), checkTime(leaf, now), chainErr); err != nil {
 		return nil, refuse(err.Remedy, "the certificate in %s %s", f.Certificate, err.Cause)
 	}
 	p := &pair{tls: tls.Certificate{PrivateKey: key}, Certificate: Certificate{
-		Names: hosts(leaf), Issuer: leaf.Issuer.String(), Fingerprint: identity.Fingerprint(&x509.Certificate{Raw: leaf.Raw}), NotBefore: leaf.NotBefore, Expires: leaf.NotAfter,
+		Names: hosts(leaf), Issuer: leaf.Issuer.String(), Fingerprint: identity.Fingerprint(&x509.Certificate{Raw: leaf.Raw}),
+		NotBefore: leaf.NotBefore, Expires: leaf.NotAfter,
 		NoIssuer: !leaf.LooksSelfSigned() && !slices.ContainsFunc(found.certificates, func(c *certs.Certificate) bool { return c.Subject.Equal(leaf.Issuer) }),
 	}}
 	for _, c := range chain {
@@ -112,7 +114,7 @@ func (c contents) leaf(now time.Time) (leaf *certs.Certificate, key crypto.Signe
 	return leaf, key
 }
 
-// chain returns what is sent to clients: the leaf and its issuers in order, without the root, which they must have anyway.
+// chain returns the certificates to send to clients: the leaf and its issuers in order, without the root, which they must have anyway.
 func (c contents) chain(leaf *certs.Certificate, now time.Time) ([]*certs.Certificate, *Error) {
 	const remedy = "Get the current chain from the CA."
 	intermediates := slices.DeleteFunc(slices.Clone(c.certificates), (*certs.Certificate).LooksSelfSigned)

@@ -1,5 +1,4 @@
-// Package webcert reads the console's certificate from files, follows their changes, and decides which connections get it.
-// See DESIGN.md.
+// Package webcert reads the console's certificate from files, reloads it, and decides which connections get it. See DESIGN.md.
 package webcert
 
 import (
@@ -14,7 +13,6 @@ import (
 	"time"
 )
 
-// interval is how often Watch reads the files.
 const interval = 3 * time.Second
 
 // A Store has the last good pair from the files.
@@ -127,7 +125,7 @@ type Status struct {
 	Refused     *Error       `json:"refused,omitempty"`     // why the files are not used as they are now
 }
 
-// Status reads no file.
+// Status returns the current state without reading the files.
 func (s *Store) Status() Status {
 	now := s.state.Load()
 	if now.files == (Files{}) {

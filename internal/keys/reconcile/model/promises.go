@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
-// facts are what programs have done. The promises are checked against these, and never against versions.
+// facts records what programs have done. The invariants are checked against it, never against versions.
 type facts struct {
 	names                   // that a program gave and a node reported last
 	unreported [Nodes]names // empty: there is no such change
@@ -100,7 +100,7 @@ func (w *World) Check() error {
 
 func (w *World) checkCertificate(c certificate) error {
 	var labels []string
-	lacking := 0 // nodes on which nobody deleted it
+	lacking := 0 // nodes on which it was not deleted
 	kept := !c.beside
 	for n, me := range w.nodes {
 		if label, has := me.Certs[c.name]; has {
@@ -114,7 +114,7 @@ func (w *World) checkCertificate(c certificate) error {
 	certified := slices.ContainsFunc(w.facts.certs, func(c certificate) bool { return !c.removed })
 	switch {
 	case len(labels) == 0:
-		return nil // checkAlways requires those that nobody removed
+		return nil // checkAlways requires those that were not removed
 	case slices.ContainsFunc(c.successors, lasts):
 		return fmt.Errorf("was renewed, and is still on %d nodes", len(labels))
 	case lacking > 0 && (certified || kept && len(c.successors) == 0):

@@ -10,7 +10,7 @@ import (
 // An Op is something that a program, a node or the network does.
 type Op string
 
-// What programs do to the key on a token.
+// Operations of programs on the key on a token.
 const (
 	Create   Op = "create"
 	Rename   Op = "rename" // all objects get a new label
@@ -20,7 +20,7 @@ const (
 	Remove   Op = "remove a certificate"
 )
 
-// What nodes and the network do.
+// Operations of nodes and of the network.
 const (
 	Report  Op = "report"
 	Offline Op = "go offline"
@@ -49,7 +49,7 @@ func (s Step) String() string {
 	return fmt.Sprintf("node%d: %s", s.Node+1, s.Op)
 }
 
-// remembered is how many removed certificates an entry remembers. Of more, one that is only in a package can return.
+// remembered limits the removed certificates in an entry. Beyond it, one that is only in a package can return.
 const remembered = 16
 
 // Steps returns the steps that are possible now and have an effect.
@@ -93,7 +93,7 @@ func (w *World) Pick(r *rand.Rand, only ...Op) Step {
 	return steps[r.IntN(len(steps))]
 }
 
-// Take takes a step, and returns an error if that breaks a promise.
+// Take performs a step, and returns an error if that breaks an invariant.
 func (w *World) Take(s Step) error {
 	me := &w.nodes[s.Node]
 	w.steps++
@@ -177,8 +177,8 @@ func (w *World) add(n int) {
 	w.facts.added[n] = w.steps
 }
 
-// remove deletes a certificate, and reports whether the node can know that. After a restart it cannot tell a certificate that it
-// had not written yet from one that it had written and a program has deleted.
+// remove deletes a certificate, and reports whether the node can know that. After a restart it cannot distinguish a certificate that
+// it had not written yet from one that it had written and a program has deleted.
 func (w *World) remove(n int, c string) (known bool) {
 	me, fact := &w.nodes[n], w.facts.cert(c)
 	delete(me.Certs, c)

@@ -88,7 +88,7 @@ type node struct {
 	dirty   bool // the token has changed since the last report
 }
 
-// A parcel is a package: what was on the token of its sender when it was created.
+// A parcel is a package: a snapshot of its sender's token.
 type parcel struct {
 	to int
 	Token
