@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 func offerRemove(_ situation.Token, all situation.Tokens) nodeOffer {
@@ -43,4 +46,91 @@ func removeSlot(c *call) error {
 	}
 	return c.done("/slots", fmt.Sprintf("Slot %s was removed from %s. Its token with serial number %s stays in the HSM. %s",
 		label, l.Node, l.Serial, strings.TrimSpace(l.Memory()+" "+l.WayBack())))
+}
+
+// A removedSlot is a row in the list of removed slots and tokens that the cluster remembers.
+type removedSlot struct {
+	slots.Removed
+	Guards []string // of the slot, if that was removed
+	Again  []crumb  // for each node that can take its token back, the form
+}
+
+func removedSlots(s *situation.Situation, list []slots.Removed) (rows []removedSlot) {
+	for _, r := range list {
+		row := removedSlot{Removed: r}
+		if !r.Current {
+			row.Guards = append(partitionWords(r.Partition), words.TravelWords(r.Sync))
+		}
+		for _, t := range r.Tokens {
+			_, member := s.State.Nodes[t.Node]
+			_, seated := s.State.Slots[r.Slot].Seats[t.Node]
+			hasCode := t.KeepsCode || t.Mode == cluster.Manual || t.Mode == cluster.Generated && t.Node != s.Node // which only that node knows for sure
+			if member && !seated && hasCode && t.Serial != "" && t.NowIn == "" {
+				row.Again = append(row.Again, crumb{t.Node, s.PageOn(t.Node, takePath(t.Module, t.Serial, r.Slot))})
+			}
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// partitionWords names the uses and accounts of a slot, if they are set.
+func partitionWords(p cluster.Partition) []string {
+	if p.Version == 0 {
+		return nil
+	}
+	uses, accounts := "none", p.Accounts
+	if len(p.Uses) > 0 {
+		var list []string
+		for _, use := range p.Uses {
+			list = append(list, strings.ToLower(useWords[use][:1])+useWords[use][1:])
+		}
+		uses = strings.Join(list, ", ")
+	}
+	if p.Accounts == cluster.SelectedAccounts {
+		if accounts = words.And(p.Selected); accounts == "" {
+			accounts = cluster.NoAccounts
+		}
+	}
+	return []string{"Uses: " + uses, "Accounts: " + accounts}
+}
+
+// TokenGuards names the mode and the security level of a removed token.
+func (removedSlot) TokenGuards(t slots.RemovedToken) string {
+	return strings.Join(slots.TokenGuards(t.FormerToken), ", ")
+}
+
+type forgetView struct {
+	Label   string
+	Removed []removedSlot
+}
+
+// Copies says which copies of the keys stay.
+func (v forgetView) Copies() []string {
+	var list []slots.Removed
+	for _, r := range v.Removed {
+		list = append(list, r.Removed)
+	}
+	return slots.Copies(list)
+}
+
+func forgetPage(c *call) error { return showForget(c, newForm("forget", nil)) }
+
+func showForget(c *call, f *form) error {
+	label := c.Param("label")
+	v := forgetView{label, removedSlots(c.look(), c.m.Slots.Removed(label))}
+	if len(v.Removed) == 0 {
+		return &cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
+	}
+	return c.show(page{Name: "forget", Title: "Forget the removed tokens of " + label, Nav: "/slots", Form: f, Data: v})
+}
+
+func forgetSlot(c *call) error {
+	label := c.Param("label")
+	return c.typed("forget", label, "To forget the guards, type the label of the slot: %s.", showForget, func(*form) error {
+		if _, err := c.m.Slots.Forget(c.Request().Context(), c.actor, label, true); err != nil {
+			return err
+		}
+		return c.done("/slots", fmt.Sprintf("The guards of the removed tokens of slot %s are forgotten.", label))
+	})
 }

@@ -3,6 +3,7 @@ package explain
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -97,4 +98,31 @@ func (c copies) summary() string {
 		return "The key is not marked sensitive on " + some(c.readable, "node") + ", so anyone who can log in to the token there can read it in plaintext."
 	}
 	return "The key is extractable on " + some(c.extractable, "node") + ", so anyone who can log in to the token there can also take a copy."
+}
+
+// Absent returns the fingerprints of the keys that a slot with the label had, and that are in escrow or remembered of removed
+// or lost tokens. name is the label of a key, or at least 8 characters of its fingerprint.
+func Absent(s *cluster.State, slot, name string) []string {
+	found := map[string]bool{}
+	match := func(fp, label string) {
+		if label == name || len(name) >= 8 && strings.HasPrefix(fp, strings.ToLower(name)) {
+			found[fp] = true
+		}
+	}
+	for _, had := range remembered(s, slot) {
+		for fp, k := range had.Former.Keys {
+			match(fp, k.Label)
+		}
+	}
+	if r := s.Backup.After; r != nil {
+		for fp, k := range r.Slots[slot].Keys {
+			match(fp, k.Label)
+		}
+	}
+	for fp, e := range s.Escrow.Keys {
+		if e.Slot == slot {
+			match(fp, e.Label)
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
 }

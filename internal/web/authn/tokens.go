@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -210,3 +211,8 @@ func RevokeToken(ctx context.Context, r Replica, actor cluster.Actor, node, id s
 	}
 	return tokens[i], nil
 }
+
+var secretPattern = regexp.MustCompile(`(?i)\b(` + TokenPrefix + `|` + signingPrefix + `)[0-9A-Z]{20,}`)
+
+// Redact removes the secrets of API tokens and signing clients from s. Users paste them in place of names, which errors and logs repeat.
+func Redact(s string) string { return secretPattern.ReplaceAllString(s, "${1}…") }

@@ -2,6 +2,9 @@
 package auditlog
 
 import (
+	"fmt"
+	"io"
+	"log/slog"
 	"net/url"
 	"strings"
 	"time"
@@ -10,7 +13,10 @@ import (
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
+	"github.com/keyferry/keyferry/internal/web/httpserve"
+	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/audit"
+	"github.com/labstack/echo/v4"
 )
 
 // A Filter selects entries. A field with its zero value does not filter.
@@ -88,4 +94,12 @@ func (f Filter) Matches(e cluster.Entry, extra string) bool {
 	}
 	all := strings.Join([]string{e.Act, words.ActWord(e.Act), e.Object, e.Detail, extra, e.Node, e.Actor.String(), e.Actor.Token}, "\n")
 	return strings.Contains(strings.ToLower(all), strings.ToLower(f.Text))
+}
+
+// Export responds with the signed entries between two times, as a file. A zero time is no bound.
+func Export(c echo.Context, log *slog.Logger, m *node.Member, actor cluster.Actor, since, until time.Time) error {
+	name := fmt.Sprintf("audit_%s_%s.jsonl", m.Name(), time.Now().UTC().Format("20060102T150405Z"))
+	return httpserve.Stream(c, log, name, api.ExportAudit.Produces, func(w io.Writer) error {
+		return m.Trail.Export(c.Request().Context(), actor, w, since, until)
+	})
 }
