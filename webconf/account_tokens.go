@@ -35,7 +35,7 @@ func (c *call) tokensOf(account string) (rows []tokenRow) {
 	return rows
 }
 
-// tokenFormView lists the roles and limits that an account can give to a new token.
+// tokenFormView holds the roles and the maximum validity that a new token can have.
 type tokenFormView struct {
 	Roles   []roleBox
 	MaxDays int

@@ -30,7 +30,7 @@ type keptForms struct {
 	forms map[string]keptForm
 }
 
-// keep stores the form of a call that needs approval. It drops the forms of requests that are no longer usable in s.
+// keep stores the form of a call that needs approval. It drops the forms of requests that no longer wait in s.
 func (k *keptForms) keep(s *cluster.State, id string, path string, f *form) {
 	if f == nil || slices.ContainsFunc(slices.Collect(maps.Values(f.secrets)), func(v []string) bool { return strings.Join(v, "") != "" }) {
 		return

@@ -69,9 +69,8 @@ func handOverDialog(s *cluster.State, k custody.Card) (dialog, error) {
 	if len(k.Slots) > 0 && len(s.Custodians[k.Custodian].Cards) > 1 {
 		d.Warning = k.Custodian + " has another card with these shares. It no longer counts in Keyferry afterwards, but the slots need a new code to make it useless."
 	}
-	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, func(b cluster.BackupCard) bool {
-		return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check
-	}) {
+	isOther := func(b cluster.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }
+	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, isOther) {
 		d.Warning = strings.TrimSpace(d.Warning + " Another card of " + k.Holder +
 			" still opens backups afterwards: hand it over too, or choose the cards again without it.")
 	}

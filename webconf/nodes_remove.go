@@ -200,7 +200,8 @@ func replacingSteps(s *situation.Situation, v *goneView) []step {
 		{Do: "Create its slots.", Done: entered && len(missing) == 0,
 			Text: "Create each slot on it with the same label" + labels + ". For slots in shared mode, then set the custodians again."},
 		{Do: "Copy the keys.", Done: entered && len(missing) == 0 && !gaps, Link: "Key synchronization", Path: "/sync",
-			Text: "Slots that are synchronized automatically need no action. For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
+			Text: "Slots that are synchronized automatically need no action. " +
+				"For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
 		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage", Path: "/coverage?show=gaps"},
 	}
 	for i, s := range later {

@@ -73,7 +73,7 @@ func (c *call) plan(slot string) (*coverage.Plan, string) {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), lookTime)
 	defer cancel()
 	err := c.m.Keys.Look(ctx, slot)
-	if err == nil || httperr.Classify(err).Status >= 500 { // without the cluster, the previous plan is still available
+	if err == nil || httperr.Classify(err).Status >= 500 { // without the cluster, plan from the last known state
 		var p coverage.Plan
 		if p, err = c.m.Sync.Plan(slot, nil); err == nil {
 			return &p, ""

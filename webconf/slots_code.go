@@ -27,8 +27,8 @@ func newCodeInput(named string, f *form, formName, field, label string, options 
 			of = " for " + slot
 		}
 		c.Named, label = named, "Password"+of
-		if c.Name, err = newInput(f, formName, namePrefix+field, name.Label+of, "hint", name.Hint,
-			"optional", slices.Contains(options, any("optional")), "mark", false); err != nil {
+		optional := slices.Contains(options, any("optional"))
+		if c.Name, err = newInput(f, formName, namePrefix+field, name.Label+of, "hint", name.Hint, "optional", optional, "mark", false); err != nil {
 			return c, err
 		}
 	}

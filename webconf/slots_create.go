@@ -234,7 +234,7 @@ func newSlotNote(c *call, n slots.NewSlot) string {
 	return note
 }
 
-// unconfirmed adds an error to each confirmation checkbox that err requires, and reports whether there was one.
+// unconfirmed adds an error to each confirmation checkbox that err requires, and reports whether err is such a refusal.
 func (f *form) unconfirmed(err error) bool {
 	u, ok := errors.AsType[*acts.Unconfirmed](err)
 	if !ok {

@@ -194,7 +194,7 @@ func (v slotTokenView) RequiresCards() bool { return v.Slot.RequiresCards(v.Seat
 // Alone returns the token as a list.
 func (v slotTokenView) Alone() situation.Tokens { return situation.Tokens{v.Token} }
 
-// Repair returns the mode in which to repair a token whose code another program has changed, or "" if it needs no repair.
+// Repair returns the mode that the token gets if a user enters a code that another program has set, or "" if it needs no repair.
 func (v slotTokenView) Repair() string {
 	switch t := v.Token; {
 	case t.CodeRefused:

@@ -98,7 +98,9 @@ choose other cards later, for example when one is lost. Several cards of one per
 			if need > len(args) {
 				return fmt.Errorf("%s cannot be needed, because only %d is named: name more cards, or choose a lower --need", count(need, "card"), len(args))
 			}
-			if err := a.confirm(yes, fmt.Sprintf("From now on, the keys in backups open only with the recovery code and %d of these %s. This cannot be undone. Continue?", need, count(len(args), "card"))); err != nil {
+			question := fmt.Sprintf("From now on, the keys in backups open only with the recovery code and %d of these %s. "+
+				"This cannot be undone. Continue?", need, count(len(args), "card"))
+			if err := a.confirm(yes, question); err != nil {
 				return err
 			}
 			return a.showCards(api.UseCards.Call(c.Context(), cl, api.UseCardsRequest{Need: need, Cards: args}))

@@ -109,8 +109,8 @@ need a new code afterwards. If the card is found, registering it again undoes th
 		PreRunE: a.requires(api.RemoveCustodianCard.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
 			check := strings.Join(args, " ")
-			if err := a.confirm(yes, fmt.Sprintf("The card %s will give no more shares, even if too few custodians are left then. Continue?",
-				printable(check))); err != nil {
+			question := fmt.Sprintf("The card %s will give no more shares, even if too few custodians are left then. Continue?", printable(check))
+			if err := a.confirm(yes, question); err != nil {
 				return err
 			}
 			return a.showCustodianCard(api.RemoveCustodianCard.Call(c.Context(), a.client(), api.CardRef{Card: check}))

@@ -163,8 +163,8 @@ func (m Moment) answer(label string, w wording, grants []access.Grant, notes map
 	}
 	s.add(codes, phrase{who: "Programs and people who had a code earlier",
 		how: "Keep it until it is replaced, even if the application or account was removed." + m.replaced(grants)})
-	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. By taking the node over, root can also act and approve as any account, " +
-		"unless approvals are signed with passkeys."})
+	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. " +
+		"By taking the node over, root can also act and approve as any account, unless approvals are signed with passkeys."})
 	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
 	notes[lost] = "They may still have their keys. Each is listed until a new token takes its place."
 	return Answer{Slot: label, Warning: notEnforced(m.State), Enforced: m.State.ComparesAccess(),

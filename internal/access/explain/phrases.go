@@ -161,7 +161,7 @@ func escrow(g access.Grant) (phrase, []string) {
 	return phrase{who: fmt.Sprintf("An officer, approved by %d of %%s", g.Approvals), noun: "account", how: "Can recover the copy into a slot. " + kept}, g.Members
 }
 
-// removedToken describes a token as it was when it left its slot, since Keyferry no longer sees it.
+// removedToken describes the state in which a token left its slot, since Keyferry no longer sees it.
 func removedToken(g access.Grant, use string) (phrase, []string) {
 	if g.NowIn != "" {
 		return phrase{who: "The token on %s", noun: "node", how: "Is now in slot " + g.NowIn + ", whose guards apply to it."}, []string{g.Node + " (" + g.Token + ")"}

@@ -156,8 +156,8 @@ func (s scheme) verifyRSA(key, digest, signature []byte) error {
 	}
 	info := encode(asn1.SEQUENCE, encode(asn1.SEQUENCE, hashIDs[s.hash].der(), encode(asn1.NULL)), encode(asn1.OCTET_STRING, digest))
 	padding := size - len(info) - 3
-	return s.sized(padding >= 8 && bytes.Equal(m.FillBytes(make([]byte, size)),
-		slices.Concat([]byte{0, 1}, bytes.Repeat([]byte{0xff}, padding), []byte{0}, info)), n)
+	return s.sized(padding >= 8 &&
+		bytes.Equal(m.FillBytes(make([]byte, size)), slices.Concat([]byte{0, 1}, bytes.Repeat([]byte{0xff}, padding), []byte{0}, info)), n)
 }
 
 // matchesPSS is EMSA-PSS-VERIFY (RFC 8017, section 9.1.2) for an encoded message m of a number of bits.

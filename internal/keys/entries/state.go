@@ -140,7 +140,7 @@ func (s *Slot) Removed(node, digest string) bool {
 	return s.removed[node][digest]
 }
 
-// owned reports whether a certificate is the end-entity certificate of a key with this ID.
+// owned reports whether a certificate belongs to a key with this ID, as its own and not as an issuer.
 func (s *Slot) owned(node, id, digest string) bool {
 	for fp, h := range s.held[node].Keys {
 		if h.ID != id {

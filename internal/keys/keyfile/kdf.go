@@ -174,7 +174,7 @@ func iterate(h hash.Hash, b []byte, times int) []byte {
 	return b
 }
 
-// What the key derivation of PKCS #12 produces.
+// The purposes of the key derivation of PKCS #12.
 const (
 	forKey = 1
 	forIV  = 2

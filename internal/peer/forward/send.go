@@ -27,7 +27,7 @@ const (
 	// lagLimit limits how long either node waits to catch up with the other. It then continues with its own state.
 	lagLimit = 3 * time.Second
 
-	// silenceLimit is how long the target may be offline before a request to it is given up.
+	// silenceLimit limits how long the target may be offline before a request to it is canceled.
 	silenceLimit = 30 * time.Second
 )
 
