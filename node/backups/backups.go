@@ -25,7 +25,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Backups creates backups on this node: by schedule, after changes, and when somebody asks. It takes no secret and no other node.
+// Backups creates this node's backups: by schedule, after changes, and on request. It needs no secret and no other node.
 type Backups struct {
 	h       *acts.Host
 	around  Around
@@ -33,7 +33,7 @@ type Backups struct {
 
 	making  sync.Mutex    // one backup at a time
 	created time.Time     // of the last one; guarded by making
-	closing chan struct{} // closed when the node stops: it does not wait for a disk that hangs
+	closing chan struct{} // closed when the node stops, so that it does not wait for a hung disk
 	codes   newCodes
 	desk    card.Desk
 	tried   triedKeys
@@ -48,7 +48,7 @@ type Backups struct {
 	noRelay atomic.Bool // see relayed
 }
 
-// Around is what backups need of the rest of the node.
+// Around holds the dependencies of Backups on the rest of the node.
 type Around struct {
 	Dir     string        // of the node's data
 	Version string        // of the program
@@ -58,10 +58,10 @@ type Around struct {
 	Keys    Keys // not used
 
 	Signer       func() (crypto.Signer, error)              // the node's identity key
-	Certificates func() (identity, owner []byte, err error) // that certify it, DER
+	Certificates func() (identity, owner []byte, err error) // for that key, DER
 	Admin        func() (*hsm.Token, error)                 // where backup keys are created
 	AdminSecrets func() (AdminSecrets, error)               // the caller clears them
-	Reattest     func(module string)                        // has its seats tell the cluster of a change
+	Reattest     func(module string)                        // makes the module's seats report a change to the cluster
 }
 
 // Slots are the slots of this node.
@@ -70,15 +70,15 @@ type Slots interface {
 	Secrets() ([]slots.Secret, error)      // codes and more; the caller clears them
 }
 
-// Keys address packages with keys to those who may open them.
+// Keys binds a package of keys to its receivers.
 type Keys interface {
 	BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg.Header, receivers []coverage.Receiver, content *syncpkg.Content) (*hsm.Export, error)
 }
 
 const (
 	createAct = "backup.create"
-	storeMost = time.Hour        // for one target to take a backup
-	busyMost  = 10 * time.Second // for the backup before
+	storeMost = time.Hour        // for one target to store a backup
+	busyMost  = 10 * time.Second // for the previous backup to finish
 	busyLook  = 50 * time.Millisecond
 )
 
@@ -138,7 +138,7 @@ func (b *Backups) run(ctx context.Context, actor cluster.Actor, targets []*targe
 	return made.Manifest, err
 }
 
-// store stores a backup at some targets at the same time, so that none waits for one that hangs.
+// store stores a backup at the targets concurrently, so that none waits for one that hangs.
 func (b *Backups) store(ctx context.Context, made made, targets []*target, done func(*target)) error {
 	errs := make([]error, len(targets))
 	var all sync.WaitGroup
@@ -172,9 +172,9 @@ func (b *Backups) storeAt(ctx context.Context, t *target, made made) error {
 	return nil
 }
 
-// put stores a backup, and gives up on a disk that does not answer. What hangs there keeps others from hanging as well.
+// put stores a backup, and gives up on a disk that does not answer. A hung write keeps t.busy, so that no more pile up.
 func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan struct{}) error {
-	for waited := time.Duration(0); !t.busy.TryLock(); waited += busyLook { // an automatic backup may be on its way
+	for waited := time.Duration(0); !t.busy.TryLock(); waited += busyLook { // an automatic backup may be in progress
 		if waited >= busyMost {
 			return fmt.Errorf("%s still does not answer since the backup before, or is slow: try again, or check the disk or the network", t)
 		}
@@ -190,7 +190,7 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), storeMost)
-	defer cancel() // where that is of use: a file system knows of no context
+	defer cancel() // has no effect on a file system
 	done := make(chan error, 1)
 	go func() {
 		defer t.busy.Unlock()
@@ -207,7 +207,7 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 	}
 }
 
-// ended remembers how a backup went at a target.
+// ended records the result of a backup at a target.
 func (b *Backups) ended(t *target, stored catalog.Record, err error) {
 	b.change(t, func(r *cluster.BackupRun) {
 		r.Time, r.Error = b.h.Now().UTC().Truncate(time.Second), ""
@@ -243,8 +243,8 @@ func (b *Backups) storeRuns() {
 	}
 }
 
-// Download creates a backup for somebody to take away. It does not count as stored: nobody knows where it ends up. The caller closes
-// the file.
+// Download creates a backup for a user to download. It does not count as stored, because its location is unknown. The caller
+// closes the file.
 func (b *Backups) Download(ctx context.Context, actor cluster.Actor) (backup.Manifest, *os.File, error) {
 	made, err := b.create(ctx, actor, "to be downloaded", func(made) error { return nil })
 	return made.Manifest, made.file, err

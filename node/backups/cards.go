@@ -15,20 +15,19 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Smart cards for backups: each is registered by an answer that it alone can give. Then some of them get a new backup key, for
-// which they need not be there.
+// A smart card is registered by an answer that only it can give. A new backup key for registered cards does not need their presence.
 
-// cardWaits is how long a request to a card is good for.
+// cardWaits is how long a request to a card is valid.
 const cardWaits = time.Hour
 
-// CardRequest is a request to a card, which somebody takes to where the card is.
+// A CardRequest is a request that a user takes to the machine with the card.
 type CardRequest struct {
 	Text   string    `json:"request"` // the text for "keyferry card answer"
 	Number string    `json:"number"`  // a number to compare with the one that this command shows
 	Until  time.Time `json:"until"`
 }
 
-// AskCard asks a card to register for a person.
+// AskCard creates a request to register a card for holder.
 func (b *Backups) AskCard(actor cluster.Actor, holder string) (CardRequest, error) {
 	s, now := b.h.State(), b.h.Now().UTC()
 	if err := cluster.Authorize(s, actor, b.h.Name(), cluster.MayManageBackups, ""); err != nil {
@@ -52,7 +51,7 @@ func (b *Backups) AddCard(ctx context.Context, actor cluster.Actor, answer []byt
 	return cluster.CardCheck(point), err
 }
 
-// Protect makes a backup key that any need of the cards open, named by their check values. Backups use it from then on.
+// Protect creates a backup key that any need of the cards can open, and uses it for later backups. cards are check values.
 func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, cards []string) error {
 	s := b.h.State()
 	if err := cluster.Authorize(s, actor, b.h.Name(), cluster.MayManageBackups, ""); err != nil {
@@ -75,7 +74,8 @@ func (b *Backups) Protect(ctx context.Context, actor cluster.Actor, need int, ca
 		people, points = append(people, c.Holder), append(points, c.Point)
 	}
 	if need < 1 || need > len(people) || len(people) > hsm.MaxShares {
-		return acts.Refuse("%d of %d people cannot open the keys in backups: choose cards of up to %d people, and how many of them are needed. Several cards of one person count as one", need, len(people), hsm.MaxShares)
+		return acts.Refuse("%d of %d people cannot open the keys in backups: choose cards of up to %d people, and how many of them are needed. "+
+			"Several cards of one person count as one", need, len(people), hsm.MaxShares)
 	}
 	admin, err := b.around.Admin()
 	if err != nil {
@@ -110,7 +110,7 @@ func FindCard(s *cluster.State, name string) (cluster.BackupCard, error) {
 	return cluster.BackupCard{}, acts.Refuse("%s has several cards: name one by its check value", name)
 }
 
-// CardsView is the smart cards for backups.
+// CardsView lists the smart cards for backups.
 type CardsView struct {
 	Need  int        `json:"need"`            // how many of those in use open the keys in backups; 0: the recovery code alone does
 	Check string     `json:"check,omitempty"` // the check value of the backup key
@@ -128,7 +128,7 @@ type CardView struct {
 	By     string    `json:"by"`
 }
 
-// People counts those whose cards open the keys in backups.
+// People counts the holders of the cards that open the keys in backups.
 func (v CardsView) People() int {
 	people := map[string]bool{}
 	for _, c := range v.Cards {
@@ -150,7 +150,7 @@ func cardsView(c cluster.BackupCards) CardsView {
 	return v
 }
 
-// HolderNames finds out who has the cards that open a lock, in the order of its shares: "" where that is not known.
+// HolderNames returns the card holder for each share of a lock, or "" if unknown.
 func HolderNames(lock hsm.Lock, known []cluster.BackupCard) []string {
 	names := make([]string, len(lock.Shares))
 	for i, s := range lock.Shares {

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A localCatalog is what this node knows of its stored backups. A record that is lost costs no backup: a survey reads the file again.
+// A localCatalog holds the records of this node's stored backups. Losing a record loses no backup: a survey reads the file again.
 type localCatalog struct {
 	h       *acts.Host
 	mu      sync.Mutex
@@ -85,7 +85,7 @@ func (c *localCatalog) drop(r catalog.Record) {
 	}
 }
 
-// noteDrills remembers the backups that have failed a drill on whichever node, and reports whether there is a new one.
+// noteDrills marks the backups that have failed a drill on any node, and reports whether there is a new one.
 func (c *localCatalog) noteDrills(s *cluster.State) (failure bool) {
 	for _, r := range c.get() {
 		if failed := r.FailedAfter(s.Backup.Drills); failed != r.Failed {

@@ -18,9 +18,7 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// This file turns what goes wrong at a destination into a cause and a way out.
-
-// A DestinationError says which destinations have failed, and why. Its text is for the person who asked.
+// A DestinationError says which destinations have failed, and why. Its text is for the user.
 type DestinationError struct{ error }
 
 func (e DestinationError) Unwrap() error { return e.error }
@@ -45,7 +43,7 @@ func notStored(targets []*target, errs []error) error {
 	return DestinationError{explained{text + strings.Join(failed, "; and it was "), errors.Join(errs...)}}
 }
 
-// An explained error has a text for people, and keeps its cause for errors.Is.
+// An explained error has a message with a remedy, and keeps its cause for errors.Is.
 type explained struct {
 	text  string
 	cause error
@@ -159,7 +157,7 @@ func (s *objectStore) cause(ctx context.Context, right string, err error) error 
 	return explain(err, "the S3 store answers %s: %s", answer(r), advice)
 }
 
-// answer is the code of a refusal with the store's reason, unless that is a whole web page.
+// answer formats the code of an S3 error with the store's reason, unless that is a whole web page.
 func answer(r minio.ErrorResponse) string {
 	code := acts.Clipped(acts.Line(r.Code))
 	if code == "" {

@@ -12,15 +12,15 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Keys are backed up only while their slot is open, and people open some slots for moments only.
+// Keys are backed up only while their slot is open, and some slots are opened only briefly.
 
 // Unsaved are the keys of a slot that need a backup of this node before the slot is closed.
 type Unsaved struct {
 	Keys   []catalog.Key `json:"keys"`
-	NoCode bool          `json:"no_recovery_code"` // no backup is possible until somebody has created or entered the recovery code
+	NoCode bool          `json:"no_recovery_code"` // no backup is possible until the recovery code is created or entered
 }
 
-// String is a sentence without a full stop that names the keys; empty if there are none.
+// String returns a sentence without a full stop that names the keys, or "" if there are none.
 func (u Unsaved) String() string {
 	if len(u.Keys) == 0 {
 		return ""
@@ -49,8 +49,8 @@ func (b *Backups) UnsavedOn(node, slot string) Unsaved {
 	return Unsaved{catalog.Catalog{}.Unsaved(s, node, slot, remote), !catalog.Possible(s)}
 }
 
-// Save returns once no key of a slot is Unsaved. It only brings forward the backup that the node would create automatically, and hands
-// out nothing, so everybody who may close the slot may ask for it.
+// Save returns once no key of a slot is Unsaved. It only brings forward the automatic backup, and reveals nothing, so the
+// permission to close the slot is enough.
 func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) error {
 	if err := cluster.Authorize(b.h.State(), actor, b.h.Name(), cluster.MayActivate, slot); err != nil {
 		return acts.Refusing(err)
@@ -66,7 +66,8 @@ func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) er
 		}
 		switch {
 		case u.NoCode:
-			return acts.Refuse("no backup can be created until a security officer has created or entered the recovery code, under Backups or with \"keyferry backup code\"")
+			return acts.Refuse("no backup can be created until a security officer has created or entered the recovery code, " +
+				"under Backups or with \"keyferry backup code\"")
 		case ended:
 			return acts.Refuse("%s. %s", b.failures(), u)
 		}
@@ -81,7 +82,7 @@ func (b *Backups) Save(ctx context.Context, actor cluster.Actor, slot string) er
 	}
 }
 
-// ask has Watch start one backup at each target, after the one that may be under way there. It reports whether all have ended.
+// ask makes Watch start one backup at each target, after any that is in progress. It reports whether all have ended.
 func (b *Backups) ask(asked map[*target]bool) (ended bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -96,7 +97,7 @@ func (b *Backups) ask(asked map[*target]bool) (ended bool) {
 	return ended
 }
 
-// failures says why the last backup has not helped.
+// failures explains why the last backup did not cover the keys.
 func (b *Backups) failures() string {
 	var list []string
 	for _, r := range b.Runs() {
@@ -112,7 +113,7 @@ func (b *Backups) failures() string {
 	return strings.Join(list, "; ")
 }
 
-// hurryIfOpened shortens the wait for the next backup when people have opened a slot of this node. The caller holds b.mu.
+// hurryIfOpened shortens the wait for the next backup when a user has opened a slot of this node. The caller holds b.mu.
 func (b *Backups) hurryIfOpened(s *cluster.State) {
 	opened := map[string]time.Time{}
 	for label, slot := range s.Slots {

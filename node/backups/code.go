@@ -10,13 +10,13 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// The recovery code is created on a node, shown once, and typed back from the paper. Until then it is in this node's memory;
-// afterwards nowhere but on the paper.
+// The recovery code is created on a node, shown once, and typed back from paper. Until then it is in this node's memory;
+// afterwards only on paper.
 
-// codeShown is how long somebody may take to write the recovery code down.
+// codeShown is how long a user has to write the recovery code down.
 const codeShown = 30 * time.Minute
 
-// newCodes are recovery codes that were shown and not yet typed back, by who has seen them.
+// newCodes holds the recovery codes that were shown and not yet confirmed, by user.
 type newCodes struct {
 	mu    sync.Mutex
 	shown map[cluster.Actor]shownCode
@@ -60,7 +60,7 @@ func (n *newCodes) differs(actor cluster.Actor, typed *backup.Code, current stri
 	return typed.Differs(s.code), true
 }
 
-// NewCode creates a recovery code for somebody to write down. Nothing has changed before ConfirmCode. Whoever shows it clears it.
+// NewCode creates a recovery code for a user to write down. Nothing changes before ConfirmCode. The caller clears the result.
 func (b *Backups) NewCode(actor cluster.Actor, replace bool) ([]byte, error) {
 	s := b.h.State()
 	if err := cluster.Authorize(s, actor, b.h.Name(), cluster.MayManageBackups, ""); err != nil {
@@ -70,7 +70,9 @@ func (b *Backups) NewCode(actor cluster.Actor, replace bool) ([]byte, error) {
 		return nil, err
 	}
 	if s.Backup.Code.Digest() != "" && !replace {
-		return nil, acts.Refuse("this cluster has a recovery code already, from %s: to replace it, use the page Backups or \"keyferry backup code --replace\"", s.Backup.Code.Set.UTC().Format("2006-01-02"))
+		return nil, acts.Refuse("this cluster has a recovery code already, from %s: "+
+			"to replace it, use the page Backups or \"keyferry backup code --replace\"",
+			s.Backup.Code.Set.UTC().Format("2006-01-02"))
 	}
 	c := backup.NewCode()
 	text := c.Text()
@@ -78,11 +80,11 @@ func (b *Backups) NewCode(actor cluster.Actor, replace bool) ([]byte, error) {
 	return text, nil
 }
 
-// DiscardCode forgets a new recovery code that somebody was shown and has not typed back.
+// DiscardCode forgets the actor's unconfirmed recovery code.
 func (b *Backups) DiscardCode(actor cluster.Actor) { b.codes.forget(actor) }
 
-// ConfirmCode takes the recovery code as somebody typed it from the paper: a new one, which counts from then on, or the present
-// one, which then confirms the owner that the cluster has now.
+// ConfirmCode accepts a recovery code that a user has typed. A new code takes effect; the current code confirms the cluster's
+// current owner.
 func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []byte) error {
 	defer clear(typed)
 	if err := actor.InPerson(); err != nil {
@@ -112,7 +114,7 @@ func (b *Backups) ConfirmCode(ctx context.Context, actor cluster.Actor, typed []
 		}
 		cmd.Replaces = old
 	}
-	if s.Backup.Cards.Need == 0 && (cmd.Replaces != "" || len(s.Backup.Code.Lock) == 0) { // a backup key goes with its code
+	if s.Backup.Cards.Need == 0 && (cmd.Replaces != "" || len(s.Backup.Code.Lock) == 0) { // a new code needs a new backup key
 		if cmd.Lock, err = b.MakeLock(ctx, c); err != nil {
 			return err
 		}

@@ -21,16 +21,14 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// What is in a backup: the cluster's state, and what only this node knows. backup/FORMAT.md describes both.
-
-// Secrets is the part "node". Field names are those of the format.
+// Secrets is the part "node" of a backup, with the data that only this node has. backup/FORMAT.md defines the field names.
 type Secrets struct {
 	Node  string         `json:"node"`
 	Admin AdminSecrets   `json:"admin"`
 	Slots []slots.Secret `json:"slots"`
 }
 
-// AdminSecrets is the admin token, and which of its keys are whose.
+// AdminSecrets identifies the admin token and its keys, and holds its code.
 type AdminSecrets struct {
 	Module     string `json:"module"`
 	Serial     string `json:"serial"`
@@ -52,21 +50,22 @@ func (n *Secrets) Clear() {
 	}
 }
 
-// made is a backup in a file without a name.
+// A made is a new backup in an unlinked file.
 type made struct {
 	backup.Manifest
 	record catalog.Record
 	file   *os.File
 }
 
-// create makes a backup, has it checked as a whole, and gives it to use. It is recorded as an act. The caller closes the file.
+// create creates and verifies a backup, and passes it to use, as one audited act. The caller closes the file.
 func (b *Backups) create(ctx context.Context, actor cluster.Actor, detail string, use func(made) error) (m made, err error) {
 	if b.h.State().Backup.Code.Digest() == "" {
-		return m, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: create it on the page Backups, or with \"keyferry backup code\"")
+		return m, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: " +
+			"create it on the page Backups, or with \"keyferry backup code\"")
 	}
 	act := acts.Act{Actor: actor, Permission: cluster.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
 	err = b.h.Acts.DoLocally(ctx, act, func() error {
-		b.making.Lock() // not while it is stored: a place may hang
+		b.making.Lock() // not held while storing, because a destination may hang
 		m, err = b.file(ctx)
 		b.making.Unlock()
 		if err != nil {
@@ -93,7 +92,7 @@ func nameless(dataDir string) (*os.File, error) {
 	return f, os.Remove(f.Name())
 }
 
-// anotherHandle is another descriptor of a file that may have no name any more.
+// anotherHandle opens a file again, even if it is unlinked.
 func anotherHandle(f *os.File) (*os.File, error) {
 	return os.Open("/proc/self/fd/" + strconv.Itoa(int(f.Fd())))
 }
@@ -169,10 +168,11 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (made, error) 
 		last = backup.Audit{Seq: s.Audit[n-1].Seq, Hash: s.Audit[n-1].Hash}
 	}
 	m := backup.Manifest{
-		Cluster: backup.Cluster{ID: s.Cluster.ID, Name: s.Cluster.Name, Generation: s.Cluster.Generation}, Node: b.h.Name(), Created: created, Program: b.around.Version,
+		Cluster: backup.Cluster{ID: s.Cluster.ID, Name: s.Cluster.Name, Generation: s.Cluster.Generation},
+		Node:    b.h.Name(), Created: created, Program: b.around.Version,
 		Protocol: s.Protocol(), Index: s.Index, Audit: last, Owner: poc, Identity: pic, Level: keys.level, Lock: keys.lock, LeftOut: keys.left,
 	}
-	if s.Backup.Code.Owner == cluster.CertificateHash(poc) { // else somebody has to enter the recovery code again
+	if s.Backup.Code.Owner == cluster.CertificateHash(poc) { // otherwise the recovery code must be entered again
 		m.Vouch = s.Backup.Code.Vouch
 	}
 	if m, err = w.Finish(to, m, pik); err != nil {
@@ -181,7 +181,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (made, error) 
 	return made{m, catalog.NewRecord(m, s, keys.written), to}, nil
 }
 
-// writeSecrets writes what only this node knows. The codes are in memory for that long.
+// writeSecrets writes the part "node". The codes are in memory only meanwhile.
 func (b *Backups) writeSecrets(to io.Writer) error {
 	secrets, err := b.secrets()
 	defer secrets.Clear()
@@ -212,7 +212,7 @@ func (b *Backups) Hold(from io.Reader) (f *os.File, size int64, err error) {
 	return Hold(b.around.Dir, from)
 }
 
-// Hold keeps a backup that was brought in a file without a name, as far as there is room.
+// Hold copies an uploaded backup to an unlinked file, and fails before the disk is full.
 func Hold(dataDir string, from io.Reader) (f *os.File, size int64, err error) {
 	dir := filepath.Join(dataDir, "packages")
 	if err := keysync.CheckRoom(dir, keysync.DiskReserve); err != nil {
@@ -228,7 +228,7 @@ func Hold(dataDir string, from io.Reader) (f *os.File, size int64, err error) {
 	return f, size, nil
 }
 
-// roomy is a file that must not fill its disk: the log of the cluster is there, too.
+// A roomy is a writer that fails before it fills the disk, which also holds the cluster's log.
 type roomy struct {
 	io.Writer
 	dir string

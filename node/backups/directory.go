@@ -16,17 +16,17 @@ import (
 	"github.com/keyferry/keyferry/backup"
 )
 
-// A Directory is a destination for backups, which may be on another machine: it needs nothing but what every file system can do. The
-// administrator creates it: where it is missing, a disk may not be mounted.
+// A Directory is a destination for backups. It uses only basic file operations, so it may be a network share. The
+// administrator creates it, because a missing directory may mean that a disk is not mounted.
 type Directory struct {
-	Name string // for people
+	Name string // for display
 	Path string
 
-	// Write stands around each write, when it is set: tests let it fail.
+	// Write, if set, wraps each write, so that tests can make it fail.
 	Write func(place string, write func() error) error
 }
 
-// A File is a backup that is stored.
+// A File is a stored backup.
 type File struct {
 	Name     string
 	Size     int64
@@ -47,7 +47,6 @@ func (d Directory) write(f func() error) error {
 	return d.Write("backup stored", f)
 }
 
-// check refuses a directory that is not there.
 func (d Directory) check() error {
 	switch info, err := os.Stat(d.Path); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -60,7 +59,7 @@ func (d Directory) check() error {
 	return nil
 }
 
-// Put stores a backup, and reads it again as a whole before it counts.
+// Put stores a backup, and verifies it by reading it back.
 func (d Directory) Put(from io.ReaderAt, size int64, m backup.Manifest) error {
 	if err := d.check(); err != nil {
 		return err
@@ -85,7 +84,7 @@ func (d Directory) store(_ context.Context, name string, from io.ReaderAt, size 
 	return err
 }
 
-// storeFile writes a file under another name and puts it in its place once it is on the disk.
+// storeFile writes a file under a temporary name, syncs it, and renames it.
 func storeFile(path string, from io.Reader) error {
 	f, err := os.OpenFile(path+half, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -101,7 +100,7 @@ func storeFile(path string, from io.Reader) error {
 	return os.Rename(path+half, path)
 }
 
-// proves reads back what was stored.
+// proves reads back a stored file, and syncs the directory.
 func (d Directory) proves(path string, from io.ReaderAt, size int64) error {
 	cause := func(err error) error { return diskCause(d.Path, err) }
 	f, err := openUncached(path)
@@ -121,13 +120,13 @@ func syncDir(path string) error {
 		return err
 	}
 	defer dir.Close()
-	if err := dir.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, syscall.ENOTSUP) { // network file systems may not know it
+	if err := dir.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, syscall.ENOTSUP) { // network file systems may not support it
 		return err
 	}
 	return nil
 }
 
-// removeHalves removes what this node has left of backups that were cut off.
+// removeHalves removes this node's interrupted uploads.
 func (d Directory) removeHalves(m backup.Manifest) {
 	left, _ := d.find(context.Background(), backup.FilePrefix(m.Cluster.Name, m.Node))
 	for _, e := range left {

@@ -31,7 +31,7 @@ func named(name string) bool {
 	return strings.HasPrefix(name, filePrefix) && strings.HasSuffix(name, ending)
 }
 
-// checkFileName refuses the name of anything else than a file that List may have found.
+// checkFileName refuses a name that List cannot have returned.
 func checkFileName(name string) error {
 	if !named(name) || strings.ContainsAny(name, "/\\\x00") {
 		return fmt.Errorf("%.100q is no name of a backup: \"keyferry backup list\" shows the stored ones", name)

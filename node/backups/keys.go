@@ -26,10 +26,10 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Keys in a backup are packages whose receiver is no node: their transport key is the backup key, their sealing key that of the
-// recovery code. So a backup needs no secret, and a restore ends in an ordinary import.
+// Keys in a backup are packages for a receiver that is not a node: the backup key is its transport key, and the recovery code
+// gives its sealing key. So a backup needs no secret, and a restore ends in an ordinary import.
 
-// keysWritten is what the manifest of a backup says of the keys in it.
+// keysWritten describes the keys of a backup for its manifest.
 type keysWritten struct {
 	level string
 	lock  []byte
@@ -62,7 +62,7 @@ func (b *Backups) writeKeys(ctx context.Context, w *backup.Writer, by cluster.Ba
 	return k, err
 }
 
-// withoutKeys lists the keys of this node where none can be in a backup.
+// withoutKeys lists all keys of this node as left out, because there is no backup key.
 func (b *Backups) withoutKeys() (list []backup.LeftOut) {
 	s := b.h.State()
 	for _, slot := range slices.Sorted(maps.Keys(s.Keys)) {
@@ -73,13 +73,13 @@ func (b *Backups) withoutKeys() (list []backup.LeftOut) {
 	return list
 }
 
-// Receiver is whom such a package is for.
+// Receiver is the receiver name of the packages in a backup.
 const Receiver = "backup"
 
-// noExpiry is when such a package expires.
+// noExpiry is the expiry time of such a package.
 var noExpiry = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// triedKeys remembers which keys could be opened from what a backup has of them.
+// triedKeys remembers the keys that have passed a trial unwrap from a backup.
 type triedKeys struct {
 	mu   sync.Mutex
 	keys map[[2]string]bool // slot and fingerprint
@@ -106,7 +106,7 @@ func (t *triedKeys) add(slot, fp string) {
 	t.keys[[2]string{slot, fp}] = true
 }
 
-// A keyPart is a package with keys of a slot, as a backup has it.
+// A keyPart is one package of a backup, with keys of one slot.
 type keyPart struct {
 	slot  string
 	file  []byte
@@ -114,8 +114,8 @@ type keyPart struct {
 	level int      // security level of the token
 }
 
-// AddKeys adds packages with the keys of all slots of this node to a backup, one after the other, and tells which keys are not in
-// them and why. A slot that fails is left out, too: the rest of the backup must not wait for it.
+// AddKeys adds packages with the keys of all slots of this node to a backup, and returns which keys are left out and why.
+// A slot that fails is left out too, so that it does not block the rest of the backup.
 func (b *Backups) AddKeys(ctx context.Context, w *backup.Writer, lock hsm.Lock, to hpke.PublicKey) ([]backup.LeftOut, error) {
 	return b.addKeys(ctx, w, lock, to, map[string][]string{})
 }
@@ -126,7 +126,8 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, lock hsm.Lock, 
 	add := func(p keyPart) error {
 		n++
 		written[p.slot] = append(written[p.slot], p.keys...)
-		return w.Add(backup.Part{Name: fmt.Sprintf("slot-%02d", n), Kind: backup.KindKeys, Slot: p.slot, Keys: len(p.keys), Guard: p.level}, func(to io.Writer) error {
+		part := backup.Part{Name: fmt.Sprintf("slot-%02d", n), Kind: backup.KindKeys, Slot: p.slot, Keys: len(p.keys), Guard: p.level}
+		return w.Add(part, func(to io.Writer) error {
 			_, err := to.Write(p.file)
 			return err
 		})
@@ -169,10 +170,9 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, lock hsm.Lock, 
 	return left, nil
 }
 
-// errNotAdded says that the backup could not take a part.
 var errNotAdded = errors.New("the keys could not be written to the backup")
 
-// A slotBackup makes the packages of one slot.
+// A slotBackup creates the packages of one slot.
 type slotBackup struct {
 	*Backups
 	slot string
@@ -233,10 +233,10 @@ func (b *slotBackup) leave(why string) {
 	b.done++
 }
 
-// Batch is how many keys are wrapped and tried in a row: applications wait for the HSM that long.
+// Batch is how many keys are wrapped and tested in a row; applications wait for the HSM that long.
 const Batch = 16
 
-// pack makes one package.
+// pack creates one package.
 func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key, shelf *keyforms.Shelf) (keyPart, error) {
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: b.h.State().Cluster.ID, Source: b.h.Name(), Slot: b.slot, Created: b.h.Now().UTC(), Expires: noExpiry}
 	seat := b.h.State().Slots[b.slot].Seats[b.h.Name()]
@@ -278,8 +278,8 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 	return part, nil
 }
 
-// wrap wraps a batch of keys, and opens those again that are in a backup for the first time: a blob that does not open would be
-// noticed on the day when it is needed.
+// wrap wraps a batch of keys, and unwraps on trial those that are backed up for the first time. Otherwise a bad blob would
+// be noticed only in a restore.
 func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.Key, shelf *keyforms.Shelf) (good []syncpkg.Key, err error) {
 	refs := make([]hsm.Ref, len(batch))
 	for i, k := range batch {
@@ -333,7 +333,7 @@ func (b *slotBackup) spoiled(k hsm.Key, err error) {
 	b.leave("the HSM could not wrap it, or not open it again")
 }
 
-// MakeLock makes a backup key that the recovery code opens. The result may be stored and shown.
+// MakeLock creates a backup key that the recovery code opens. The result is not secret.
 func (b *Backups) MakeLock(ctx context.Context, code *backup.Code) ([]byte, error) {
 	admin, err := b.around.Admin()
 	if err != nil {
@@ -350,7 +350,7 @@ func (b *Backups) MakeLock(ctx context.Context, code *backup.Code) ([]byte, erro
 	return json.Marshal(lock)
 }
 
-// ReadLock reads what MakeLock has made.
+// ReadLock parses and checks a result of MakeLock.
 func ReadLock(text []byte) (lock hsm.Lock, err error) {
 	if err = json.Unmarshal(text, &lock); err == nil {
 		err = lock.Check()

@@ -33,7 +33,8 @@ func (t *target) directory() (Directory, bool) {
 }
 
 // networkFileSystems are the types in statfs(2) whose files are on another machine.
-var networkFileSystems = []uint32{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC, unix.AFS_SUPER_MAGIC}
+var networkFileSystems = []uint32{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC,
+	unix.CEPH_SUPER_MAGIC, unix.AFS_SUPER_MAGIC}
 
 // onLoopback reports whether a server is addressed as the machine itself.
 func (t Target) onLoopback() bool {
@@ -55,7 +56,7 @@ func (t *target) elsewhere(dataDir string) bool {
 	return unix.Statfs(d.Path, &fs) == nil && (t.OtherMachine || slices.Contains(networkFileSystems, uint32(fs.Type))) && !d.SameDisk(dataDir)
 }
 
-// SameDisk reports whether the directory is on the disk of another one: then both are lost together.
+// SameDisk reports whether the directory is on the same disk as other, so that both would be lost together.
 func (d Directory) SameDisk(other string) bool {
 	device := func(path string) (uint64, bool) {
 		info, err := os.Stat(path)

@@ -14,13 +14,13 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
-// A Place is a destination for backups. A backup counts once it was read again from there, byte by byte. Nothing that is there is
-// ever replaced, and only a directory is tidied: elsewhere no right to delete is needed.
+// A Place is a destination for backups. A backup counts once it has been read back and compared. No file is ever replaced,
+// and only directories are pruned, so other destinations need no permission to delete.
 type Place interface {
 	Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error
 	List(ctx context.Context) ([]File, error)
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
-	String() string // for people
+	String() string // for display
 }
 
 // A Target has the settings of a destination: a directory, an S3-compatible store or an SFTP server. One of Directory, S3
@@ -62,7 +62,7 @@ func (t Target) CheckFiles() error {
 	return err
 }
 
-// place connects to nothing and reads no file: a wrong one keeps no node from starting. For write see Directory.
+// place returns the destination. It opens no connection or file, so that a bad one cannot prevent a start. For write see Directory.
 func (t Target) place(write func(place string, write func() error) error) (Place, error) {
 	set := 0
 	for _, where := range []string{t.Directory, t.S3, t.SFTP} {
@@ -127,7 +127,7 @@ func backupsAmong(found []entry) []File {
 	return files
 }
 
-// listedAs is what a listing tells of a backup without reading it.
+// listedAs describes a backup from its name and size alone.
 func listedAs(name string, size int64) (File, bool) {
 	if !named(name) {
 		return File{}, false

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Relay is what the seat of a token tells of the admin token, if its backups need that.
+// Relay returns the state of the admin token for the seat of a token whose backups need a relay, or "".
 func (b *Backups) Relay(w cluster.Wrapping) string {
 	switch {
 	case !coverage.NeedsRelay(w):
@@ -20,7 +20,7 @@ func (b *Backups) Relay(w cluster.Wrapping) string {
 	return ""
 }
 
-// relayed remembers whether the admin token has refused its part in the backup of a token, which ended with err.
+// relayed records whether the admin token refused to relay in the backup of a token, which ended with err.
 func (b *Backups) relayed(seat cluster.Seat, err error) {
 	refused := errors.Is(err, rewrap.ErrNoRelay)
 	if coverage.NeedsRelay(seat.Wrapping) && (refused || err == nil) && b.noRelay.Swap(refused) != refused {

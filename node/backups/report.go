@@ -13,7 +13,7 @@ import (
 // protocolRuns is the first protocol in which nodes report their backups.
 const protocolRuns = 3
 
-// Runs tells how the last backup went, at each destination of this node.
+// Runs returns the result of the last backup at each destination of this node.
 func (b *Backups) Runs() []cluster.BackupRun {
 	s, verified := b.h.State(), b.verified()
 	b.mu.Lock()
@@ -36,7 +36,7 @@ func (b *Backups) verified() catalog.Catalog {
 	})
 }
 
-// report tells the cluster what it does not know yet.
+// report sends changes to the cluster.
 func (b *Backups) report(ctx context.Context) {
 	b.reporting.Lock()
 	defer b.reporting.Unlock()
@@ -44,8 +44,8 @@ func (b *Backups) report(ctx context.Context) {
 	if _, member := s.Nodes[b.h.Name()]; !member || s.Protocol() < protocolRuns || !b.h.Cluster.Status().Quorum {
 		return
 	}
-	for _, news := range b.news(s) {
-		if _, err := b.h.Cluster.Apply(ctx, news, b.h.Self()); err != nil {
+	for _, cmd := range b.news(s) {
+		if _, err := b.h.Cluster.Apply(ctx, cmd, b.h.Self()); err != nil {
 			b.h.Log.Warn("the cluster does not know yet how the backup went", "error", err)
 			return
 		}
@@ -53,18 +53,18 @@ func (b *Backups) report(ctx context.Context) {
 }
 
 // news returns the reports that differ from s. The runs come last, so a backup that they name is already counted.
-func (b *Backups) news(s *cluster.State) (news []cluster.Command) {
+func (b *Backups) news(s *cluster.State) (reports []cluster.Command) {
 	me, runs := b.h.Name(), b.Runs()
 	if s.Protocol() >= catalog.Protocol {
 		verified, slots := b.verified(), slices.Collect(maps.Keys(s.Slots))
-		for _, told := range s.Backup.Keys {
-			if _, exists := s.Slots[told.Slot]; told.Node == me && !exists {
-				slots = append(slots, told.Slot)
+		for _, reported := range s.Backup.Keys {
+			if _, exists := s.Slots[reported.Slot]; reported.Node == me && !exists {
+				slots = append(slots, reported.Slot)
 			}
 		}
 		for _, slot := range slots {
 			if files := verified.Report(s, slot); !reflect.DeepEqual(files, s.BackedUp(me, slot)) {
-				news = append(news, &cluster.ReportBackedUp{Slot: slot, Files: files})
+				reports = append(reports, &cluster.ReportBackedUp{Slot: slot, Files: files})
 			}
 		}
 	}
@@ -75,7 +75,7 @@ func (b *Backups) news(s *cluster.State) (news []cluster.Command) {
 		runs = nil // the built-in destination begins with the recovery code
 	}
 	if !slices.Equal(runs, s.Backup.Runs[me]) {
-		news = append(news, &cluster.ReportBackups{Runs: runs})
+		reports = append(reports, &cluster.ReportBackups{Runs: runs})
 	}
-	return news
+	return reports
 }

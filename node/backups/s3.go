@@ -49,7 +49,8 @@ func newStore(s Target) (*objectStore, error) {
 	case s.CAFile != "" && !path.IsAbs(s.CAFile):
 		return nil, errors.New("ca_file must be an absolute path")
 	}
-	return &objectStore{url: u, bucket: bucket, prefix: prefix, region: cmp.Or(s.Region, "us-east-1"), credentials: s.CredentialsFile, profile: s.Profile, ca: s.CAFile}, nil
+	return &objectStore{url: u, bucket: bucket, prefix: prefix, region: cmp.Or(s.Region, "us-east-1"),
+		credentials: s.CredentialsFile, profile: s.Profile, ca: s.CAFile}, nil
 }
 
 func (s *objectStore) String() string { return s.url.String() }
@@ -62,7 +63,8 @@ func (s *objectStore) client() (*minio.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &http.Transport{DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext, TLSHandshakeTimeout: 30 * time.Second, IdleConnTimeout: time.Minute, DisableCompression: true,
+	t := &http.Transport{DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext, TLSHandshakeTimeout: 30 * time.Second,
+		IdleConnTimeout: time.Minute, DisableCompression: true,
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	if s.ca != "" {
 		pem, err := os.ReadFile(s.ca)
@@ -74,7 +76,8 @@ func (s *objectStore) client() (*minio.Client, error) {
 			return nil, fmt.Errorf("%s contains no certificate in PEM: set ca_file to a file with the issuer of the store's certificate", s.ca)
 		}
 	}
-	c, err := minio.New(s.url.Host, &minio.Options{Creds: credentials.NewStaticV4(p.id, p.secret, p.token), Secure: s.url.Scheme == "https", Region: s.region, Transport: t, MaxRetries: 3})
+	creds := credentials.NewStaticV4(p.id, p.secret, p.token)
+	c, err := minio.New(s.url.Host, &minio.Options{Creds: creds, Secure: s.url.Scheme == "https", Region: s.region, Transport: t, MaxRetries: 3})
 	if err != nil {
 		return nil, fmt.Errorf("%w: correct the address in s3", err)
 	}
@@ -123,10 +126,10 @@ func (s *objectStore) store(ctx context.Context, name string, from io.ReaderAt, 
 	return readBack(in, from, size)
 }
 
-// onePart is the most that a store takes in one request, which it stores whole or not at all.
+// onePart is the largest upload in one request, which a store keeps atomically.
 const onePart = 5 << 30
 
-// upload creates an object. It always looks first whether the name is taken, since some stores ignore the condition.
+// upload creates an object. It always checks first that the name is free, since some stores ignore the condition.
 func (s *objectStore) upload(ctx context.Context, c *minio.Client, name string, from sending, conditional bool) error {
 	if err := s.vacant(ctx, c, name); err != nil {
 		return err

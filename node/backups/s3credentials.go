@@ -40,7 +40,8 @@ func readProfile(file, name string) (profile, error) {
 		for _, p := range all {
 			names = append(names, p.name)
 		}
-		return profile{}, fmt.Errorf("%s has no profile %q: set profile in the [[backup]] section to one of %s", file, cmp.Or(name, defaultProfile), acts.Clip(strings.Join(names, ", "), 200))
+		return profile{}, fmt.Errorf("%s has no profile %q: set profile in the [[backup]] section to one of %s",
+			file, cmp.Or(name, defaultProfile), acts.Clip(strings.Join(names, ", "), 200))
 	}
 	p := all[i]
 	switch {
@@ -52,7 +53,7 @@ func readProfile(file, name string) (profile, error) {
 	return profile{}, fmt.Errorf("the profile %q in %s must have %s", p.name, file, lines)
 }
 
-// parseProfiles returns the profiles that say something about credentials. Lines before the first heading belong to the default one.
+// parseProfiles returns the profiles that have credential settings. Lines before the first heading belong to the default one.
 func parseProfiles(text string) []profile {
 	all := []profile{{name: defaultProfile}}
 	current := 0

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	lookEvery  = surveyNear             // how often the schedule is looked at
-	lookMost   = 250 * time.Millisecond // and how often at most, while the state keeps changing
+	lookEvery  = surveyNear             // the longest interval between checks of the schedule
+	lookMost   = 250 * time.Millisecond // the shortest, while the state keeps changing
 	retryAfter = time.Hour              // after a backup that failed
 )
 
-// Watch creates backups by schedule and after changes, verifies that they are still stored, and tells the cluster. It waits for no
+// Watch creates backups by schedule and after changes, verifies that they are still stored, and reports them. It waits for no
 // destination, because any of them may hang.
 func (b *Backups) Watch(ctx context.Context) {
 	context.AfterFunc(ctx, func() { close(b.closing) })
@@ -48,7 +48,7 @@ func (b *Backups) Watch(ctx context.Context) {
 	}
 }
 
-// startBackup starts one backup for the targets at which one is due, and returns when to look again.
+// startBackup starts one backup for the targets at which one is due, and returns when to check again.
 func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync.WaitGroup) (next time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -59,11 +59,11 @@ func (b *Backups) startBackup(ctx context.Context, s *cluster.State, tasks *sync
 		if t.storing {
 			continue
 		}
-		most := Every(s.Backup.Plan)
+		maxWait := Every(s.Backup.Plan)
 		if t.run.Error != "" {
-			most = retryAfter
+			maxWait = retryAfter
 		}
-		at := t.pace.Next(b.catalog.get().At(t.Name).Lacks(s, b.h.Name()), now, most)
+		at := t.pace.Next(b.catalog.get().At(t.Name).Lacks(s, b.h.Name()), now, maxWait)
 		scheduled := b.scheduled(s, t.run, b.h.Now())
 		if !scheduled && !t.asked && (at.IsZero() || at.After(now)) {
 			if !at.IsZero() {
@@ -92,7 +92,6 @@ func (b *Backups) finish(running *bool) {
 	b.wakeUp()
 }
 
-// wakeUp has Watch look again.
 func (b *Backups) wakeUp() {
 	select {
 	case b.wake <- struct{}{}:
@@ -111,8 +110,7 @@ func (b *Backups) scheduled(s *cluster.State, r cluster.BackupRun, now time.Time
 	return catalog.Possible(s) && missing(r.Good) && (missing(r.Time) || now.Sub(r.Time) >= retryAfter)
 }
 
-// Scheduled is the last time before now at which a node was to create a backup. Each node has a minute of its own, so that not
-// all write at once.
+// Scheduled returns a node's last scheduled backup time before now. Each node has its own minute, so that not all write at once.
 func Scheduled(plan cluster.BackupPlan, node string, now time.Time) time.Time {
 	h := fnv.New32a()
 	h.Write([]byte(node))
@@ -122,7 +120,7 @@ func Scheduled(plan cluster.BackupPlan, node string, now time.Time) time.Time {
 	return time.Unix(0, 0).Add(since.Truncate(every) + first).UTC()
 }
 
-// Every is the time between two backups.
+// Every returns the interval between two backups.
 func Every(plan cluster.BackupPlan) time.Duration {
 	return time.Duration(cmp.Or(plan.Every, 24)) * time.Hour
 }

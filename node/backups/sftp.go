@@ -46,7 +46,8 @@ func newServer(s Target) (*server, error) {
 	}
 	host, _, _, _, err := ssh.ParseAuthorizedKey([]byte(s.HostKey)) // also with the name of the host before it, as ssh-keyscan writes it
 	if err != nil {
-		return nil, errors.New("host_key must be the public key of the SFTP server, such as \"ssh-ed25519 AAAA…\"; \"ssh-keyscan\" shows it: compare it with the one on the server")
+		return nil, errors.New("host_key must be the public key of the SFTP server, such as \"ssh-ed25519 AAAA…\"; " +
+			"\"ssh-keyscan\" shows it: compare it with the one on the server")
 	}
 	dir := u.Path
 	if rest, home := strings.CutPrefix(dir+"/", "/~/"); home {
@@ -57,7 +58,7 @@ func newServer(s Target) (*server, error) {
 
 func (s *server) String() string { return s.url.String() }
 
-// A connection is one to the server. It ends with its context, also while a call waits for an answer.
+// A connection is an SFTP session. It ends with its context, even while a call waits for an answer.
 type connection struct {
 	*sftp.Client
 	to    *server
@@ -114,9 +115,11 @@ func (s *server) connect(ctx context.Context) (_ connection, err error) {
 	case other.text != "":
 		return c, other
 	case unshared != nil && unshared.What == "host key":
-		return c, explain(err, "the server has no host key of the type %s: set host_key to one that \"ssh-keyscan\" shows, after comparing it with the one on the server", s.hostKey.Type())
+		return c, explain(err, "the server has no host key of the type %s: "+
+			"set host_key to one that \"ssh-keyscan\" shows, after comparing it with the one on the server", s.hostKey.Type())
 	case err != nil && strings.Contains(err.Error(), "unable to authenticate"): // the library has no type for it
-		return c, explain(err, "the server does not accept the key %s for the user %s: add the public key of %s to that user's authorized_keys", ssh.FingerprintSHA256(key.PublicKey()), user, s.key)
+		return c, explain(err, "the server does not accept the key %s for the user %s: add the public key of %s to that user's authorized_keys",
+			ssh.FingerprintSHA256(key.PublicKey()), user, s.key)
 	case err != nil:
 		return c, c.cause(err)
 	}
@@ -129,15 +132,16 @@ func (s *server) connect(ctx context.Context) (_ connection, err error) {
 	return c, raw.SetDeadline(time.Time{})
 }
 
-// known refuses every server but the one that the administrator has named.
+// known refuses every host key but the configured one.
 func (s *server) known(_ string, _ net.Addr, key ssh.PublicKey) error {
 	if string(key.Marshal()) != string(s.hostKey.Marshal()) {
-		return explain(nil, "the server has another host key (%s) than the configuration (%s): find out why before you change host_key", ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(s.hostKey))
+		return explain(nil, "the server has another host key (%s) than the configuration (%s): find out why before you change host_key",
+			ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(s.hostKey))
 	}
 	return nil
 }
 
-// algorithms has the server prove the key that is known, where it has several.
+// algorithms selects the configured key's type, in case the server has several host keys.
 func algorithms(key ssh.PublicKey) []string {
 	if key.Type() == ssh.KeyAlgoRSA {
 		return []string{ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}
@@ -232,7 +236,7 @@ func (c connection) open(name string) (receiving, error) {
 	} else if err != nil {
 		return receiving{}, c.failed("read", err)
 	}
-	// The library sends the requests for a large read at once, so a distant server is not waited for at each block.
+	// The library pipelines the requests of a large read, which saves a round trip for each block.
 	return receiving{bufio.NewReaderSize(f, 1<<20), c.moved, func(err error) error { return c.failed("read", err) }, func() { f.Close() }}, nil
 }
 
@@ -242,7 +246,7 @@ func (s *server) discard(ctx context.Context, name string) (gone bool) {
 		return false
 	}
 	defer c.Close()
-	found, err := c.entries(name) // with what an upload puts next to it
+	found, err := c.entries(name) // includes its marker files
 	if err != nil {
 		found = []entry{{name: name}}
 	}

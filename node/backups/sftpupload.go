@@ -13,8 +13,8 @@ import (
 	"github.com/keyferry/keyferry/backup"
 )
 
-// An upload gets the name of the backup when it was read back. On a server that does not rename files it has that name from the
-// start, and empty files next to it say how far it got: it is unfinished while NAME.started is there without NAME.complete.
+// An upload is renamed after it has been read back. On a server that cannot rename, it has its final name from the start,
+// and empty marker files show its state: it is unfinished while NAME.started exists without NAME.complete.
 const (
 	started  = ".started"
 	complete = ".complete"
@@ -63,7 +63,7 @@ func (c connection) store(name string, from io.ReaderAt, size int64) error {
 	case taken || c.to.noRename.Load():
 		return c.storeInPlace(name, from, size, taken)
 	}
-	part := name + "." + strings.ToLower(rand.Text()[:8]) + half // what an earlier attempt has left is not in the way
+	part := name + "." + strings.ToLower(rand.Text()[:8]) + half // random, so that leftovers of an earlier attempt do not collide
 	if err := c.upload(part, os.O_EXCL, from, size); err != nil {
 		c.Remove(c.path(part)) // if that is not allowed, the name says what it is
 		return err
@@ -127,7 +127,7 @@ func (c connection) mark(name string) error {
 	return c.failed("create", err)
 }
 
-// upload writes a file, has the server put it on its disk, and reads it back.
+// upload writes a file, syncs it if the server can, and reads it back.
 func (c connection) upload(name string, mode int, from io.ReaderAt, size int64) error {
 	to, err := c.OpenFile(c.path(name), os.O_WRONLY|os.O_CREATE|mode)
 	if err != nil {

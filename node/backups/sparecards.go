@@ -37,7 +37,8 @@ func (b *Backups) AddSpare(ctx context.Context, actor cluster.Actor, answer []by
 		case k.Share > 0 && (!lost || k.Check() != of.Check()) && slices.ContainsFunc(cards.Known, func(other cluster.BackupCard) bool {
 			return other.Share == k.Share && other.Holder != k.Holder && (!lost || other.Check() != of.Check())
 		}): // each would get a share of their own
-			return "", acts.Refuse("since a hand-over, the card of %s has the same share as another person's: choose the cards again first, without the former holder's", k.Holder)
+			return "", acts.Refuse("since a hand-over, the card of %s has the same share as another person's: "+
+				"choose the cards again first, without the former holder's", k.Holder)
 		case bytes.Equal(k.Point, point) && (k.Holder != of.Holder || k.Share > 0 || k.Check() == of.Check()):
 			return "", acts.Refuse("the card %s is already registered for %s: begin again with another card", check, k.Holder)
 		case k.Share > 0 && (!lost || k.Check() != of.Check()):

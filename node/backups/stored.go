@@ -27,10 +27,9 @@ type Stored struct {
 	NoKeys bool `json:"no_keys,omitempty"` // its manifest was read, and lists no keys
 }
 
-// listMost is how long a disk may take to list what is there.
 const listMost = 20 * time.Second
 
-// List finds the backups at this node's destinations, also those of other nodes. It believes what the files say. A destination
+// List finds the backups at this node's destinations, including those of other nodes. It does not verify them. A destination
 // that fails does not hide the others: it has an entry with an Error and no File, and the error names all such destinations.
 func (b *Backups) List(ctx context.Context) ([]Stored, error) {
 	ctx, cancel := context.WithTimeout(ctx, listMost)
@@ -68,7 +67,7 @@ func Unlisted(list []Stored) error {
 	return acts.Refuse("%s", strings.Join(reasons, "; "))
 }
 
-// stored is what is known of a file. Of those that are not on a disk here, only the name is.
+// stored describes a file. For files on a server, only the name and size are known.
 func (b *Backups) stored(place string, f File) Stored {
 	s := Stored{Target: place, File: f.Name, Size: f.Size, Cluster: f.Manifest.Cluster.Name, Node: f.Manifest.Node, Created: f.Manifest.Created}
 	if _, err := f.Manifest.Part(backup.KindKeys); err != nil && f.Manifest.ID != "" {
@@ -111,7 +110,7 @@ func within(ctx context.Context, p Place, f func() error) error {
 	}
 }
 
-// named finds a destination of this node.
+// named returns the destination with a name.
 func (b *Backups) named(name string) (*target, error) {
 	var names []string
 	for _, t := range b.all() {
@@ -120,7 +119,8 @@ func (b *Backups) named(name string) (*target, error) {
 		}
 		names = append(names, t.Name)
 	}
-	return nil, acts.Refuse("node %s has no destination for backups with the name %q: it has %s", b.h.Name(), acts.Clipped(name), cmp.Or(strings.Join(names, ", "), "none"))
+	return nil, acts.Refuse("node %s has no destination for backups with the name %q: it has %s",
+		b.h.Name(), acts.Clipped(name), cmp.Or(strings.Join(names, ", "), "none"))
 }
 
 // Fetch gets a backup from one of this node's destinations: "nas/keyferry-pki-node1-20261218T020000Z.tar", as List has it. The caller
@@ -158,16 +158,17 @@ func (b *Backups) Fetch(ctx context.Context, stored string) (*os.File, int64, er
 				r.f.Close()
 			}
 		}()
-		return nil, 0, DestinationError{acts.Refuse("the destination %s does not answer (%w): check the disk or the network, or choose a backup from another one", place, ctx.Err())}
+		return nil, 0, DestinationError{acts.Refuse("the destination %s does not answer (%w): "+
+			"check the disk or the network, or choose a backup from another one", place, ctx.Err())}
 	}
 }
 
-// Newest are the newest of some backups, without those that cannot be read.
-func Newest(list []Stored, most int) []Stored {
+// Newest returns up to limit of the newest backups, without those that cannot be read.
+func Newest(list []Stored, limit int) []Stored {
 	list = slices.DeleteFunc(slices.Clone(list), func(s Stored) bool { return s.Error != "" })
 	slices.SortStableFunc(list, func(a, b Stored) int { return b.Created.Compare(a.Created) })
-	return list[:min(len(list), most)]
+	return list[:min(len(list), limit)]
 }
 
-// Path is how Fetch finds the file.
+// Path returns the argument for Fetch.
 func (s Stored) Path() string { return s.Target + "/" + s.File }

@@ -16,16 +16,16 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A backup counts only while it is there. A survey compares a destination with the catalog.
+// A backup counts only while it exists. A survey compares a destination with the catalog.
 const (
 	surveyNear = 30 * time.Second // between two surveys of a directory, or of a destination that did not answer
 	surveyFar  = 15 * time.Minute // of a server
-	readAgain  = 24 * time.Hour   // after which a backup that counts is read as a whole again
-	readBroken = time.Hour        // or one that was damaged
-	mostFar    = 50               // of the newest files on a server are read if they have no record
+	readAgain  = 24 * time.Hour   // between full verifications of a backup that counts
+	readBroken = time.Hour        // between those of a damaged one
+	mostFar    = 50               // how many of the newest files on a server are read if they have no record
 )
 
-// startSurveys starts those that are due, and returns when to look again.
+// startSurveys starts the surveys that are due, and returns when to check again.
 func (b *Backups) startSurveys(ctx context.Context, tasks *sync.WaitGroup) (next time.Duration) {
 	next = lookEvery
 	b.mu.Lock()
@@ -104,7 +104,7 @@ func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error
 	return local, b.adopt(ctx, t, files, local)
 }
 
-// A listing is what a destination has at one moment.
+// A listing holds the files of a destination at one moment.
 type listing struct {
 	files    []File
 	modified map[string]time.Time // of the files in a directory
@@ -194,7 +194,7 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 		}
 		r := catalog.Deduce(f.Manifest, s)
 		if same := b.catalog.get().Where(func(o catalog.Record) bool { return o.ID == r.ID }); len(same) > 0 {
-			r = same[0] // somebody has copied it from another destination
+			r = same[0] // it was copied from another destination
 			r.Absent = false
 		}
 		r.Target, r.Size, r.Local, r.Read = t.Name, file.Size, local, b.h.Now()

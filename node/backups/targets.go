@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/backups/catalog"
 )
 
-// A target is a Target while the node runs.
+// A target is a Target with its runtime state.
 type target struct {
 	Target
 	Place
@@ -68,7 +68,8 @@ func (b *Backups) withBuiltIn(list []*target) []*target {
 	} else if err := os.MkdirAll(path, 0o700); err != nil {
 		b.h.Log.Error("the directory for backups cannot be created", "error", err)
 	}
-	return append(list, &target{Target: Target{Name: builtIn, Directory: path}, Place: inDirectory{Directory{Path: path, Write: b.h.Write}}, builtIn: true, retired: retired})
+	return append(list, &target{Target: Target{Name: builtIn, Directory: path}, Place: inDirectory{Directory{Path: path, Write: b.h.Write}},
+		builtIn: true, retired: retired})
 }
 
 // SetTargets replaces the destinations. A backup that is being stored continues. A destination at a new place has no history, even

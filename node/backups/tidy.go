@@ -37,7 +37,7 @@ func (d Directory) Tidy(ctx context.Context, m backup.Manifest) error {
 	}
 	var records []catalog.Record
 	nothing := new(cluster.State)
-	for _, f := range files { // somebody keeps those that were renamed on purpose
+	for _, f := range files { // a renamed file is kept on purpose
 		if f.Err == nil && f.Manifest.Cluster.ID == m.Cluster.ID && f.Manifest.Node == m.Node && f.Name == f.Manifest.FileName() {
 			records = append(records, catalog.Deduce(f.Manifest, nothing))
 		}

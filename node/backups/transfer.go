@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// stallMost is how long nothing may move before a destination counts as hanging. Tests do not wait for that long.
+// stallMost is how long a transfer may make no progress. Tests shorten it.
 var stallMost = 5 * time.Minute
 
-// patient ends a context when nothing has moved for a while. Each call of moved puts that off.
+// patient returns a context that is canceled if moved is not called for stallMost.
 func patient(ctx context.Context) (_ context.Context, moved, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	most := stallMost
-	t := time.AfterFunc(most, func() {
-		cancel(fmt.Errorf("nothing has moved for %s: check the network and the server", most))
+	timeout := stallMost
+	t := time.AfterFunc(timeout, func() {
+		cancel(fmt.Errorf("nothing has moved for %s: check the network and the server", timeout))
 	})
-	return ctx, func() { t.Reset(most) }, func() { t.Stop(); cancel(nil) }
+	return ctx, func() { t.Reset(timeout) }, func() { t.Stop(); cancel(nil) }
 }
 
-// A sending is a file on its way to a destination.
+// A sending reads a file for an upload, and reports progress.
 type sending struct {
 	*io.SectionReader
 	moved func()
@@ -38,7 +38,7 @@ func (s sending) ReadAt(b []byte, at int64) (int, error) {
 	return s.SectionReader.ReadAt(b, at)
 }
 
-// A receiving is a file on its way from a destination.
+// A receiving reads a download, reports progress, and explains errors.
 type receiving struct {
 	in    io.Reader
 	moved func()
@@ -60,7 +60,7 @@ func (r receiving) Close() error {
 	return nil
 }
 
-// notReadBack says that a file was written, and could not be read back as it was.
+// notReadBack is the error for a file that was written, and could not be read back unchanged.
 type notReadBack struct{ why error }
 
 func (e notReadBack) Error() string {

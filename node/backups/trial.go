@@ -33,7 +33,7 @@ type TrialStep struct {
 	Error  string `json:"error,omitempty"`
 }
 
-// testable is what a test needs of a destination. Its Put and List use the same methods.
+// testable holds the operations that Test needs. A destination's Put and List use the same methods.
 type testable interface {
 	reach(ctx context.Context) error
 	store(ctx context.Context, name string, from io.ReaderAt, size int64) error // and read it back
@@ -50,8 +50,8 @@ const (
 	trialMost  = 40 * time.Second // longer than connecting may take, which has the better message
 )
 
-// Test tries the destination with this name, or each one if name is empty. The results say what is wrong with them: the error only
-// says why there was no test.
+// Test tries the destination with this name, or each one if name is empty. Failures are in the results; an error means that
+// no test was run.
 func (b *Backups) Test(ctx context.Context, actor cluster.Actor, name string) ([]Trial, error) {
 	targets := b.all()
 	if name != "" {

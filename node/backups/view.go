@@ -19,7 +19,7 @@ type View struct {
 	At    int               `json:"at"`    // the hour of the day in UTC from which they are counted
 	Nodes []NodeView        `json:"nodes"`
 	After *cluster.Restored `json:"restored,omitempty"`     // the last restore of the whole cluster
-	Still []string          `json:"still_closed,omitempty"` // accounts that a restore has disabled, and nobody has enabled since
+	Still []string          `json:"still_closed,omitempty"` // accounts that a restore has disabled, and that are still disabled
 
 	Drills []cluster.Drill `json:"drills"` // the newest first
 
@@ -30,14 +30,14 @@ type View struct {
 // Coverage sums up which keys the stored backups restore.
 type Coverage struct {
 	catalog.Coverage
-	Complete  bool                   `json:"complete"`            // stored backups restore all keys, settings and codes as they are now, but may be on the nodes themselves
+	Complete  bool                   `json:"complete"`            // stored backups restore all current keys, settings and codes, but may be on the nodes
 	Elsewhere bool                   `json:"survives"`            // it is complete with the backups on other machines alone
 	Restoring bool                   `json:"restoring,omitempty"` // keys of a lost cluster are not restored yet; the other fields do not count them
 	Count     map[catalog.Status]int `json:"keys"`                // the number of keys, by status
 	Files     []catalog.Needed       `json:"files"`               // the backups that are needed to restore the keys
 }
 
-// Drilled is the last drill that has passed with the current recovery code and cards; nil if there is none.
+// Drilled returns the last drill that has passed with the current recovery code and cards, or nil.
 func (v View) Drilled() *cluster.Drill {
 	for i, d := range v.Drills {
 		if d.Passed() && (d.Opens == v.Opens || d.Opens == "" && d.Time.After(v.Changed())) {
@@ -47,7 +47,7 @@ func (v View) Drilled() *cluster.Drill {
 	return nil
 }
 
-// Changed is when the recovery code or the cards were last set.
+// Changed returns when the recovery code or the cards were last set.
 func (v View) Changed() time.Time {
 	if v.Code == nil || v.Cards.Set.After(v.Code.Set) {
 		return v.Cards.Set
@@ -80,7 +80,7 @@ type NodeView struct {
 	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // keys that are not in the backup that was just created
 }
 
-// Overview tells how the backups stand, by the replicated state.
+// Overview returns the state of the backups according to s.
 func Overview(s *cluster.State, now time.Time) View { return OverviewWith(s, catalog.Of(s), now) }
 
 // OverviewWith is Overview for a caller that has the coverage of s.
@@ -88,7 +88,8 @@ func OverviewWith(s *cluster.State, c catalog.Coverage, now time.Time) View {
 	v := View{Every: int(Every(s.Backup.Plan) / time.Hour), At: s.Backup.Plan.At, Nodes: []NodeView{}, After: s.Backup.After, Still: s.StillClosed()}
 	restoring := s.Unfinished() && checklist.Exists(s) && checklist.Of(s, nil).Item(cluster.ItemKeys).State == checklist.Open
 	v.Opens = catalog.Opens(s)
-	v.Coverage = Coverage{Coverage: c, Complete: c.Complete() && !restoring, Elsewhere: c.Survives() && !restoring, Restoring: restoring, Count: map[catalog.Status]int{}, Files: c.Needed()}
+	v.Coverage = Coverage{Coverage: c, Complete: c.Complete() && !restoring, Elsewhere: c.Survives() && !restoring, Restoring: restoring,
+		Count: map[catalog.Status]int{}, Files: c.Needed()}
 	for _, k := range c.Keys {
 		v.Coverage.Count[k.Status]++
 	}

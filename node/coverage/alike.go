@@ -13,10 +13,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Most keys are alike on all nodes that hold them, and most have the same holders. What those nodes and the unavailable ones say is
-// then the same for all of these keys, so a Cache finds it once, and the keys share their maps.
+// Most keys are identical on all nodes that hold them, and most have the same holders. The results for those nodes and the
+// unavailable ones are then the same for all of these keys, so a Cache computes them once, and the keys share their maps.
 
-// stocked is what the copies of a key show by themselves.
+// A stocked holds the results that depend only on the copies of a key.
 type stocked struct {
 	KeyCoverage                        // as add leaves it, with its obstacle and without Holders
 	holders      unique.Handle[string] // their names, with a zero byte between them
@@ -81,8 +81,7 @@ func (s *cachedSlot) compare(answers map[string]acts.Seen, now time.Time) {
 	s.summary = Summarize(s.list)
 }
 
-// prepare finds what is needed only for keys that are missing or differ somewhere: their conflicts, their ways, and how
-// long the result holds.
+// prepare computes the data that only missing or differing keys need: conflicts, ways, and the expiry of the result.
 func (s *cachedSlot) prepare(c *comparison) {
 	if s.census == nil {
 		s.census = NewCensus()
@@ -125,7 +124,7 @@ type pattern struct {
 	alone   bool
 	lacking bool // an available node lacks the keys
 
-	cells []cell // the nodes where the keys are not present, as they are for the previous key
+	cells []cell // the nodes where the keys are not present, with the previous key's values
 
 	// The previous key's results. A map is replaced when the next key needs another, and never changed.
 	nodes     map[string]Presence

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
-// A node that has a key can still be behind: it lacks certificates, or names that were changed on another node.
+// A node that has a key can still be behind: it may lack certificates, or names that were changed on another node.
 
 // behind finds the copies that a package could bring up to date, and the time of the last change that counts for each.
 func (w *wayfinder) behind(prints []string) map[cluster.Pair]time.Time {
@@ -49,7 +49,7 @@ func (w *wayfinder) helps(from, to, fp string) bool {
 	return w.reports.Helps(from, to, fp)
 }
 
-// trip is the way of a key, or of its names and certificates, to a node.
+// trip returns the transfer of a key, or of its names and certificates, to a node.
 func (w *wayfinder) trip(node, fp string) cluster.Trip {
 	since := w.certs[cluster.Pair{Key: fp, Node: node}]
 	switch mine, has := w.held[node].Keys[fp]; {

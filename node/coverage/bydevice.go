@@ -8,10 +8,10 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// An HA group, a security world or a cloud cluster copies keys itself. Where an administrator has said so, nothing is carried, and what
-// nodes lack is the device's to bring. How many copies there are behind one token only the device knows.
+// An HA group, a security world or a cloud cluster copies keys itself. If an administrator has declared that, Keyferry copies
+// nothing, and only the device knows how many copies are behind one token.
 
-// notCopied says of a key that a node lacks what to do.
+// notCopied returns the advice for a key that the device has not copied to a node.
 func notCopied(node string) string {
 	return fmt.Sprintf("the HSM copies the keys of this slot itself, and %s does not have this one yet: check the replication of the HSM", node)
 }
@@ -21,8 +21,8 @@ func (c *comparison) hidden() bool {
 	return c.slot.Sync.Mode == cluster.ByDevice && c.same.One(slices.Sorted(maps.Keys(c.slot.Seats)))
 }
 
-// SeemReplicated lists nodes of a slot whose HSMs seem to copy keys themselves, in order: they see the same token, or tokens that have
-// the serial number and all keys in common. It is empty once an administrator has said so.
+// SeemReplicated returns the sorted nodes of a slot whose HSMs seem to copy keys themselves: they see the same token, or tokens
+// with the same serial number and keys. It is empty once an administrator has declared that.
 func SeemReplicated(s *cluster.State, slot cluster.Slot) []string {
 	if slot.Sync.Mode == cluster.ByDevice {
 		return nil

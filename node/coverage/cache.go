@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// CacheAge is how long a Cache keeps what may change with the time alone, such as a package that expires. A key that stops
+// CacheAge is how long a Cache keeps results that depend on the time, such as a package's expiry. A key that stops
 // being present at a certain time is compared again at that time.
 const CacheAge = 10 * time.Second
 
@@ -55,7 +55,7 @@ func (a inputs) same(b inputs) bool {
 }
 
 // Of returns the coverage and its summary. Callers must change nothing in them: they are shared with other callers, and keys share
-// their maps. turn grows whenever the coverage looks different, from a number that differs after each start.
+// their maps. turn increases whenever the coverage visibly changes, and starts from a different number after each restart.
 func (c *Cache) Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) (list []KeyCoverage, summary Summary, turn uint64) {
 	answers, offline := map[string]acts.Seen{}, map[string]time.Time{}
 	for name := range s.Nodes {

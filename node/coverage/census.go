@@ -8,18 +8,17 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/keycache"
 )
 
-// A census is which nodes hold which keys of a slot. To make one costs as much as there are keys on all nodes, so the
-// engine keeps it from look to look, and only nodes whose keys have changed are counted again: a State does not change,
-// and so neither does the map that it holds.
+// A Census records which nodes hold which keys of a slot. Building one is linear in the keys of all nodes, so the sync engine
+// keeps it, and counts again only nodes whose map of keys is another one: the maps of a State are immutable.
 type Census struct {
 	counted map[string]map[string]cluster.Held // by node: the keys that it was counted with
 	nodes   []string                           // that have a token in the slot, in order
 	keys    map[string]holding                 // by fingerprint
-	called  map[name][]string                  // see names; nil when it has to be made anew
+	called  map[name][]string                  // see names; nil if it must be rebuilt
 	same    KnownTokens
 }
 
-// A holding is who holds one key.
+// A holding lists the holders of one key.
 type holding struct {
 	nodes  []string // in order
 	names  []name   // that it has on some of them
@@ -35,7 +34,7 @@ func NewCensus() *Census {
 	return &Census{counted: map[string]map[string]cluster.Held{}, keys: map[string]holding{}}
 }
 
-// take counts what the nodes with a token in a slot hold.
+// take updates the census from the inventories of the nodes with a token in a slot.
 func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
 	changed := map[string]struct{}{}
 	for _, node := range c.nodes {
@@ -46,7 +45,7 @@ func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
 	for node := range slot.Seats {
 		c.count(node, held[node].Keys, changed)
 	}
-	c.nodes = slices.Sorted(maps.Keys(slot.Seats)) // also those that have told of no key yet
+	c.nodes = slices.Sorted(maps.Keys(slot.Seats)) // including those that have reported no keys yet
 	if len(changed) == 0 {
 		return
 	}
@@ -76,7 +75,7 @@ func (c *Census) take(slot cluster.Slot, held map[string]cluster.Inventory) {
 	}
 }
 
-// count takes the keys of one node, and tells which have changed.
+// count stores the keys of one node, and adds those that differ to changed.
 func (c *Census) count(node string, now map[string]cluster.Held, changed map[string]struct{}) {
 	was := c.counted[node]
 	if keycache.Shared(was, now) {
@@ -97,7 +96,7 @@ func (c *Census) count(node string, now map[string]cluster.Held, changed map[str
 	}
 }
 
-// A counting is a holding while the nodes are counted.
+// A counting builds a holding.
 type counting struct {
 	holding
 	first likeness
@@ -115,7 +114,7 @@ func (c *counting) add(node string, h cluster.Held) {
 	}
 }
 
-// gaps are the keys that not all of some nodes hold, or not with the same certificates, in order.
+// gaps returns the sorted keys that some of nodes lack, or whose names or certificates differ.
 func (c *Census) gaps(nodes []string) []string {
 	var prints []string
 	all := slices.Equal(nodes, c.nodes)
@@ -128,7 +127,7 @@ func (c *Census) gaps(nodes []string) []string {
 	return prints
 }
 
-// holdAll reports whether all of some nodes are among the holders; both are in order.
+// holdAll reports whether all nodes are among the holders. Both lists must be sorted.
 func holdAll(holders, nodes []string) bool {
 	i := 0
 	for _, holder := range holders {

@@ -10,9 +10,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Only leaves the keys of a plan that somebody has chosen; all of them when none is named. A key is named by its
-// fingerprint, its ID or its label. What was chosen and cannot travel is an error, so that nobody carries a package
-// in the belief that it holds more. What the receivers have already is left out without a word: that is what was wanted.
+// Only restricts a plan to the named keys, unless names is empty. A key is named by its fingerprint, ID or label. A named key
+// that cannot be copied is an error, so that no user takes a package for more complete than it is. Keys that the receivers
+// already have are left out silently.
 func (p Plan) Only(held map[string]cluster.Held, names []string) (Plan, error) {
 	if len(names) == 0 {
 		return p, nil
@@ -56,7 +56,7 @@ func (p Plan) Only(held map[string]cluster.Held, names []string) (Plan, error) {
 	return p, nil
 }
 
-// find tells which key is meant.
+// find returns the fingerprint of the one key that name identifies.
 func find(held map[string]cluster.Held, name string) (fingerprint string, err error) {
 	if _, ok := held[name]; ok {
 		return name, nil
@@ -77,7 +77,7 @@ func find(held map[string]cluster.Held, name string) (fingerprint string, err er
 	return "", fmt.Errorf("%d keys are called %q: name the one you mean by its fingerprint (%s)", len(found), name, Some(found))
 }
 
-// Stays says why a key cannot go to any of the nodes that lack it; it is empty for one that can.
+// Stays returns why a key cannot be sent to any node that lacks it, or "".
 func (p Plan) Stays(k PlannedKey) string {
 	if k.Problem != "" {
 		return "cannot be copied: " + k.Problem
@@ -95,11 +95,11 @@ func (p Plan) Stays(k PlannedKey) string {
 	return "cannot be sent to any node that lacks it: " + Some(why)
 }
 
-// Some joins the first of a list, for a message that people read to its end.
+// Some joins the first few items of a list, and counts the rest.
 func Some(list []string) string {
-	const most = 4
-	if len(list) > most {
-		return fmt.Sprintf("%s; and %d more", strings.Join(list[:most], "; "), len(list)-most)
+	const limit = 4
+	if len(list) > limit {
+		return fmt.Sprintf("%s; and %d more", strings.Join(list[:limit], "; "), len(list)-limit)
 	}
 	return strings.Join(list, "; ")
 }

@@ -5,16 +5,15 @@ import (
 	"slices"
 )
 
-// A KeyConflict is two keys of a slot on different nodes that have a name in common, so that neither can go to where
-// the other is.
+// A KeyConflict is two keys of a slot on different nodes with the same label or ID, so that neither can be copied to the other's node.
 type KeyConflict struct {
 	Keys     [2]KeyDetails `json:"keys"`               // in the same order whichever is asked for first
 	Label    string        `json:"label,omitempty"`    // that both have; empty: none
 	ID       string        `json:"id,omitempty"`       // that both have; empty: none
-	Together string        `json:"together,omitempty"` // a node that holds both: whoever made them wanted that
+	Together string        `json:"together,omitempty"` // a node that holds both, which is taken as intended
 }
 
-// Settled reports whether the keys are in each other's way no more.
+// Settled reports whether the conflict is resolved.
 func (c KeyConflict) Settled() bool { return c.Label+c.ID == "" || c.Together != "" }
 
 func CompareKeys(a, b KeyDetails) KeyConflict {

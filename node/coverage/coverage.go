@@ -1,5 +1,5 @@
-// Package coverage says which node has which key, what keeps the others from having it, and what is lost or stays closed when a node
-// goes. All of it is computed from the replicated state and from who answers; nothing here changes anything.
+// Package coverage computes which node has which key, why others lack it, and what is lost or stays closed when a node
+// fails. It reads the replicated state and the health of the nodes, and changes nothing.
 package coverage
 
 import (
@@ -16,7 +16,7 @@ import (
 // Presence is whether a node has a key.
 type Presence string
 
-// What can be said of a key on a node.
+// The states of a key on a node.
 const (
 	Present        Presence = "present"
 	Incomplete     Presence = "incomplete" // the key is there, without its current names, public key object or certificates
@@ -29,7 +29,7 @@ const (
 	LeftOut        Presence = "left out"        // the policy of the slot excludes the node
 )
 
-// Gap reports whether a node lacks a key that it is to have, as far as is known.
+// Gap reports whether a node is known to lack a key that it should have.
 func (p Presence) Gap() bool {
 	return p == Missing || p == Differs || p == NotExtractable || p == Removed
 }
@@ -43,10 +43,10 @@ type KeyCoverage struct {
 
 	Lacking map[string]time.Time `json:"lacking_since,omitempty"` // by node: since when it has not been present, if that is known
 	Others  map[string]string    `json:"others,omitempty"`        // by node where it differs: fingerprint of the key that has its ID or label there
-	Ways    map[string]WayState  `json:"ways,omitempty"`          // by node where it is missing: how copying it stands
+	Ways    map[string]WayState  `json:"ways,omitempty"`          // by node where it is missing: the state of copying it
 	Same    [][]string           `json:"same_token,omitempty"`    // groups of nodes that see the same token, and so have only one copy
 
-	Deleted  map[string][]string `json:"deleted_objects,omitempty"` // by node: objects of the key that somebody has deleted there, and that other nodes have
+	Deleted  map[string][]string `json:"deleted_objects,omitempty"` // by node: objects of the key that were deleted there, and that other nodes have
 	Failures map[string]string   `json:"failures,omitempty"`        // by node: why several packages in a row have not brought or updated the key
 
 	Unverified []string `json:"unverified,omitempty"` // nodes whose key matches by name only: see LastCopies
@@ -54,7 +54,7 @@ type KeyCoverage struct {
 	Deletion *Deletion `json:"deletion,omitempty"` // set if a program has deleted it or its certificates on a node, and others are about to follow
 
 	Stays    bool                `json:"stays,omitempty"`    // it cannot be copied to other nodes, and that cannot be changed
-	Accepted *cluster.Acceptance `json:"accepted,omitempty"` // set if a person has accepted that it stays where it is: nodes that lack it are then no gap
+	Accepted *cluster.Acceptance `json:"accepted,omitempty"` // set if a user has accepted that it stays where it is: other nodes are then no gap
 
 	Since   time.Time `json:"since"`                         // when the first node reported it
 	Holders []string  `json:"holders"`                       // the nodes that have the key
@@ -63,8 +63,8 @@ type KeyCoverage struct {
 	Hidden  bool      `json:"copies_unknown,omitempty"`      // the HSMs copy keys and all nodes see one token, so only the device knows how many copies there are
 	Certs   int       `json:"certificates"`                  // the highest number of certificates that it has on a node
 	Differ  bool      `json:"certificates_differ,omitempty"` // its certificates are not the same on all nodes that have it
-	first   likeness  // of them
-	unlike  bool      // not all have the same names and objects, or these need a closer look
+	first   likeness  // of the first holder's copy
+	unlike  bool      // the copies differ in names or objects, or need a full comparison
 
 	obstacle   string
 	unhindered bool
@@ -95,7 +95,7 @@ type KeyName struct {
 	Fingerprint string `json:"fingerprint"` // the same on every node that has the key
 }
 
-// Leaves reports whether a program has deleted the key on a node, and the others follow by themselves.
+// Leaves reports whether a program has deleted the key on a node, and the others follow automatically.
 func (k KeyCoverage) Leaves() bool {
 	return k.Deletion != nil && !k.Deletion.Undecided() && !k.Deletion.Certs
 }
@@ -103,7 +103,7 @@ func (k KeyCoverage) Leaves() bool {
 // Single reports whether the key would be lost with one token, as far as is known.
 func (k KeyCoverage) Single() bool { return k.Alone && !k.Hidden }
 
-// TokenWords says what it means that some nodes see the same token.
+// TokenWords explains what it means for the key that some nodes see the same token.
 func (k KeyCoverage) TokenWords(nodes []string) string {
 	if k.Device {
 		return ListOf(nodes) + " see the same token, and its HSM copies the keys itself"
@@ -111,11 +111,11 @@ func (k KeyCoverage) TokenWords(nodes []string) string {
 	return SameTokenWords(nodes)
 }
 
-// Complete reports whether every node has the key that is to have it.
+// Complete reports whether every node that should have the key has it.
 func (k KeyCoverage) Complete() bool { return !k.has(^completeSet) }
 
-// Of is a pure function of the replicated state, of which nodes answer, and of the time, by which packages
-// expire. Its cost is linear in keys times nodes; a Cache is faster for those who ask again and again.
+// Of returns the coverage of all keys. It is a pure function of the state, the health of the nodes and the time, at which
+// packages expire. Its cost is linear in keys times nodes; a Cache is faster for repeated calls.
 func Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) []KeyCoverage {
 	answers := map[string]acts.Seen{}
 	for name := range s.Nodes {
@@ -131,14 +131,14 @@ func Of(s *cluster.State, seen func(string) acts.Seen, now time.Time) []KeyCover
 	return list
 }
 
-// A comparison is what the nodes hold in one slot, ready to be asked for each key.
+// A comparison holds the inventories of one slot, indexed for queries about each key.
 type comparison struct {
 	state   *cluster.State
 	slot    cluster.Slot
 	held    map[string]cluster.Inventory
 	names   map[name][]string // fingerprints of the keys that have it on some node
 	answers map[string]acts.Seen
-	found   map[question]string // what another has found
+	found   map[question]string // cached results of another
 
 	same   Tokens
 	groups [][]string // of same
@@ -150,11 +150,12 @@ type comparison struct {
 
 func compareSlot(s *cluster.State, slot cluster.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
 	same := SameTokens(slot)
-	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers, found: map[question]string{}, same: same, groups: same.Groups(),
+	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers,
+		found: map[question]string{}, same: same, groups: same.Groups(),
 		reports: entries.In(s, slot, now), now: now}
 }
 
-// A question is whether a node has another key with a name than the holders of a key have.
+// A question is the key for a cached result of comparison.another.
 type question struct {
 	name
 	node, holders string
@@ -185,7 +186,7 @@ func slotCoverage(s *cluster.State, slot cluster.Slot, answers map[string]acts.S
 	return list
 }
 
-// OneKey is the coverage of a single key that some node holds, at the cost of a look at each key.
+// OneKey returns the coverage of a single key that some node holds. Its cost is linear in the keys of the slot.
 func OneKey(s *cluster.State, slot cluster.Slot, fp string, seen func(string) acts.Seen, now time.Time) KeyCoverage {
 	held, answers := s.Keys[slot.Label], map[string]acts.Seen{}
 	for name := range s.Nodes {
@@ -205,7 +206,7 @@ func OneKey(s *cluster.State, slot cluster.Slot, fp string, seen func(string) ac
 	return c
 }
 
-// travel looks for what becomes of the keys that nodes lack, where that is no matter of people.
+// travel computes the ways of missing keys, if the slot copies them automatically.
 func (c *comparison) travel(in *Census) {
 	if !c.slot.Sync.ByItself() {
 		return
@@ -224,7 +225,7 @@ func (k *KeyCoverage) add(node string, h cluster.Held) {
 	if k.Since.IsZero() || h.Since.Before(k.Since) {
 		k.Since = h.Since
 	}
-	if len(h.Type) > len(k.Key.Type) { // a token may not tell the size of an imported key
+	if len(h.Type) > len(k.Key.Type) { // a token may not report the size of an imported key
 		k.Key.Type = h.Type
 	}
 	if len(k.Holders) == 0 {
@@ -236,7 +237,7 @@ func (k *KeyCoverage) add(node string, h cluster.Held) {
 	k.Certs = max(k.Certs, h.Certificates)
 }
 
-// fill says of each node whether it has the key, and if not why and since when.
+// fill sets the presence of the key on each node, with the reason and the time for nodes that lack it.
 func (c *comparison) fill(k *KeyCoverage) {
 	c.countCopies(k)
 	k.Hidden = c.hidden()
@@ -287,10 +288,10 @@ func (c *comparison) judge(k *KeyCoverage, node string, faulty map[string]faults
 	return p, why
 }
 
-// repeatedly is the number of failed packages from which a key is a problem of its own.
+// repeatedly is the number of failed packages from which a key is reported as a problem.
 const repeatedly = 2
 
-// note records what becomes of the key on a node.
+// note records the state of copying the key to a node.
 func (k *KeyCoverage) note(w Way) {
 	if k.Ways == nil {
 		k.Ways = map[string]WayState{}
@@ -318,7 +319,7 @@ func (c *comparison) outage(node string, p Presence) (since time.Time, known boo
 	return time.Time{}, false
 }
 
-// since is from when on a node lacks a key, or cannot tell whether it has it; zero when that is not known.
+// since returns since when a node lacks a key, or its presence is unknown. It returns the zero time if that is not known.
 func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 	if since, known := c.outage(node, p); known {
 		return since
@@ -375,7 +376,7 @@ type Summary struct {
 	Alone      []string `json:"alone"`      // labels of the keys that only one node has
 }
 
-// Open is how many gaps somebody can close.
+// Open returns the number of gaps that can be closed.
 func (s Summary) Open() int { return s.Gaps - s.Stuck }
 
 // Summarize counts a coverage.

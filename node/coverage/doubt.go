@@ -8,28 +8,28 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// DoubtOf is what a node has said of a key. Older programs say nothing: they took for certain what the ID told.
-func DoubtOf(h cluster.Held) (d hsm.Doubt, told bool) {
-	code, told := h.Doubt()
-	return hsm.Doubt{Code: hsm.DoubtCode(code)}, told
+// DoubtOf returns the doubt that a node has reported about a key's identity. Older programs report none: they trusted the ID.
+func DoubtOf(h cluster.Held) (d hsm.Doubt, reported bool) {
+	code, reported := h.Doubt()
+	return hsm.Doubt{Code: hsm.DoubtCode(code)}, reported
 }
 
-// Certain reports whether a node has a key beyond doubt, and has said so. What nodes do automatically and cannot undo requires it.
+// Certain reports whether a node has reported a key as identified beyond doubt. Irreversible automatic actions require it.
 func Certain(h cluster.Held) bool {
-	_, told := h.Doubt()
-	return told && h.Identified()
+	_, reported := h.Doubt()
+	return reported && h.Identified()
 }
 
 // WhyUnidentified explains why a key is not identified, and what to do.
 func WhyUnidentified(h cluster.Held) hsm.Doubt {
-	if d, told := DoubtOf(h); told {
+	if d, reported := DoubtOf(h); reported {
 		return d
 	}
 	return hsm.Doubt{Code: hsm.DoubtNames}
 }
 
 // Shares reports whether another node is known to have the key that a node holds as mine. The fingerprint is enough only if the
-// key is identified on both nodes, or if they see the same token. Everything that counts copies goes by this.
+// key is identified on both nodes, or if they see the same token. Everything that counts copies uses this rule.
 func (t Tokens) Shares(held map[string]cluster.Inventory, node string, mine cluster.Held, other string) bool {
 	theirs, has := held[other].Keys[mine.Fingerprint]
 	return has && other != node && (t.Same(node, other) || mine.Identified() && theirs.Identified())
@@ -89,7 +89,7 @@ func (k KeyCoverage) LastCopies() (tokens [][]string) {
 	return tokens
 }
 
-// UnverifiedWords says that a match is no copy; it is empty if all holders are known to have the same key.
+// UnverifiedWords explains that a match by name does not count as a copy. It is empty if all holders are known to have the same key.
 func (k KeyCoverage) UnverifiedWords() string {
 	switch len(k.Unverified) {
 	case 0:
@@ -100,11 +100,12 @@ func (k KeyCoverage) UnverifiedWords() string {
 	return fmt.Sprintf("the key on %s matches by name only, so it does not count as a copy", ListOf(k.Unverified))
 }
 
-// unverified is the reason why a key that a node reports does not count as present there.
+// unverified returns why a key that a node reports does not count as present there.
 func (c *comparison) unverified(k *KeyCoverage, node string) string {
 	d := WhyUnidentified(c.held[node].Keys[k.Key.Fingerprint])
 	if d.Code == hsm.DoubtNames {
-		return fmt.Sprintf("%s has a key with this label and ID, but nothing else identifies it: it may be a different key on each node, so each counts as a last copy", node)
+		return fmt.Sprintf("%s has a key with this label and ID, but nothing else identifies it: "+
+			"it may be a different key on each node, so each counts as a last copy", node)
 	}
 	return fmt.Sprintf("%s has a key that may be this one: %s", node, d)
 }

@@ -40,7 +40,7 @@ func EscrowCopyOf(s *cluster.State, fingerprint string) EscrowCopy {
 	return c
 }
 
-// InEscrowSince is when a key came into escrow; zero unless its copy is verified. A cluster with older programs verifies no copies,
+// InEscrowSince returns when a key was escrowed; zero unless its copy is verified. A cluster with older programs verifies no copies,
 // and answers as those do.
 func InEscrowSince(s *cluster.State, fingerprint string) time.Time {
 	if e := s.Escrow.Keys[fingerprint]; s.Protocol() < cluster.ProtocolVerified || s.EscrowVerdict(e).Good() {
@@ -100,7 +100,7 @@ func verifierNeeded(s *cluster.State, e cluster.Escrowed) string {
 // Failed reports whether a node has found the copy to be useless.
 func (c EscrowCopy) Failed() bool { return c.State == cluster.EscrowFailed }
 
-// Newest is the replacement where one waits, and otherwise the copy.
+// Newest returns the pending replacement, or else the copy.
 func (c EscrowCopy) Newest() EscrowCopy {
 	if c.Replacement != nil {
 		return *c.Replacement
@@ -127,7 +127,7 @@ func (c EscrowCopy) Words() string {
 	return text
 }
 
-// Warning is for somebody who has just added a key to escrow; empty where the copy is good, or none is listed.
+// Warning returns a warning for a user who has just escrowed a key, or "" if the copy is good or none is listed.
 func (c EscrowCopy) Warning() string {
 	if c.State == "" || c.State.Good() {
 		return ""

@@ -15,16 +15,15 @@ type Deletion struct {
 	At    time.Time `json:"at"`
 	Due   time.Time `json:"due"`             // when the others follow
 	On    []string  `json:"on"`              // the nodes that will delete it, too
-	Loss  bool      `json:"loss,omitempty"`  // it went with most keys of the token, so they follow only once a person says so
+	Loss  bool      `json:"loss,omitempty"`  // most keys of the token were deleted with it, so the others follow only after a confirmation
 	Certs bool      `json:"certs,omitempty"` // its certificates were deleted, and not the key
 
-	Postponed bool `json:"postponed,omitempty"` // the node did not confirm the deletion at Due, so the others follow only once a person says so
+	Postponed bool `json:"postponed,omitempty"` // the node did not confirm the deletion at Due, so the others wait for a user's confirmation
 }
 
-// Undecided reports whether the other nodes follow only once a person says so.
+// Undecided reports whether the other nodes follow only after a user's confirmation.
 func (d Deletion) Undecided() bool { return d.Loss || d.Postponed }
 
-// String says all of it, for people.
 func (d Deletion) String() string {
 	what, follow, stay := "it was deleted", "is deleted", "it stays"
 	if d.Certs {
@@ -35,7 +34,8 @@ func (d Deletion) String() string {
 	case d.Loss:
 		return text + ", with most keys of that token: it stays on the other nodes until somebody confirms the deletion"
 	case d.Postponed:
-		return fmt.Sprintf("%s; %s was offline or its slot was closed when the delay ended, so %s on the other nodes until somebody confirms the deletion", text, d.Node, stay)
+		return fmt.Sprintf("%s; %s was offline or its slot was closed when the delay ended, "+
+			"so %s on the other nodes until somebody confirms the deletion", text, d.Node, stay)
 	case len(d.On) == 0:
 		return text
 	case d.Certs:
@@ -46,10 +46,10 @@ func (d Deletion) String() string {
 
 func instant(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
-// DeletionOf finds what is about to follow from the deletion of a key; nil where nothing is. Of several, the first counts.
+// DeletionOf returns the pending deletion of a key, or nil. Of several, the earliest counts, and that of a key before certificates.
 func DeletionOf(s *cluster.State, label, fp string) *Deletion {
 	slot := s.Slots[label]
-	if slot.Sync.Deletions == 0 { // as usual, for each of many keys
+	if slot.Sync.Deletions == 0 { // the usual case; this is called for each key
 		return nil
 	}
 	var first *Deletion

@@ -10,18 +10,18 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Forecast is what happens if a node restarts now: which slots stay closed, and which applications stop.
+// A Forecast predicts the effects if a node restarts now: which slots stay closed, and which applications stop.
 type Forecast struct {
 	Node     string         `json:"node"`
-	Sentence string         `json:"sentence"`         // the whole of it, for people
-	Waits    string         `json:"waits,omitempty"`  // why the node itself waits for somebody
+	Sentence string         `json:"sentence"`         // a summary, for display
+	Waits    string         `json:"waits,omitempty"`  // why the node itself waits for an operator
 	Doubt    string         `json:"doubt,omitempty"`  // why this may not be right
 	Quorum   string         `json:"quorum,omitempty"` // what the cluster cannot do meanwhile
 	Slots    []SlotForecast `json:"slots"`
 	Apps     []AppForecast  `json:"applications"`
 }
 
-// SlotForecast is what becomes of one slot of the node.
+// A SlotForecast is the forecast for one slot of the node.
 type SlotForecast struct {
 	Slot  string   `json:"slot"`
 	Mode  string   `json:"mode"`
@@ -30,14 +30,14 @@ type SlotForecast struct {
 	Apps  []string `json:"applications"`  // the applications that use it on the node
 }
 
-// AppForecast is what becomes of one application on the node.
+// An AppForecast is the forecast for one application on the node.
 type AppForecast struct {
 	App   string `json:"application"`
 	Stops bool   `json:"stops"`
 	Why   string `json:"why,omitempty"` // what it waits for
 }
 
-// Closed are the slots that do not open by themselves.
+// Closed returns the slots that do not open automatically.
 func (f Forecast) Closed() []string {
 	var list []string
 	for _, s := range f.Slots {
@@ -48,7 +48,7 @@ func (f Forecast) Closed() []string {
 	return list
 }
 
-// Stopped are the applications that do not come back by themselves.
+// Stopped returns the applications that do not come back automatically.
 func (f Forecast) Stopped() []string {
 	var list []string
 	for _, a := range f.Apps {
@@ -59,14 +59,13 @@ func (f Forecast) Stopped() []string {
 	return list
 }
 
-// Surroundings is what a forecast needs besides the replicated state.
+// Surroundings holds the inputs of a forecast besides the replicated state.
 type Surroundings struct {
 	Seen   map[string]acts.Seen // by node
 	Voters []string
 }
 
-// NewForecast tells what happens if a node restarts now. It is made of the replicated state and of what the
-// nodes say of themselves, so any node can tell it of any other.
+// NewForecast predicts a restart of a node from the replicated state and the health reports, so any node can compute it for any other.
 func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
 	f := Forecast{Node: node, Slots: []SlotForecast{}, Apps: []AppForecast{}}
 	seen := around.Seen[node]
@@ -94,7 +93,7 @@ func NewForecast(s *cluster.State, node string, around Surroundings) Forecast {
 	return f
 }
 
-// staysClosed tells why a slot does not open after a restart; "" when it does.
+// staysClosed returns why a slot does not open after a restart, or "".
 func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen acts.Seen) string {
 	switch {
 	case seat.Mode == cluster.Manual && !seat.Kept:
@@ -111,7 +110,7 @@ func staysClosed(s *cluster.State, slot cluster.Slot, seat cluster.Seat, seen ac
 	return ""
 }
 
-// sharedCloses tells who must come for a code that exists only in shares.
+// sharedCloses names the custodians who must open a slot with a shared code.
 func sharedCloses(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string {
 	p, _ := slot.Generation(seat.Generation)
 	who := opening(s, slot.Label, p)
@@ -121,7 +120,7 @@ func sharedCloses(s *cluster.State, slot cluster.Slot, seat cluster.Seat) string
 	return who
 }
 
-// opening says who must come for the code of one split.
+// opening names the custodians who are needed for one split.
 func opening(s *cluster.State, label string, p cluster.Split) string {
 	threshold, holders := p.Threshold, p.Holders()
 	if threshold == 0 {
@@ -149,7 +148,7 @@ func opening(s *cluster.State, label string, p cluster.Split) string {
 	return who
 }
 
-// forecastApps tells what becomes of the applications that use slots of the node.
+// forecastApps adds the applications that run on the node.
 func (f *Forecast) forecastApps(s *cluster.State) {
 	stops := map[string]string{} // application -> what it waits for
 	for _, name := range slices.Sorted(maps.Keys(s.Apps)) {
@@ -171,7 +170,7 @@ func (f *Forecast) forecastApps(s *cluster.State) {
 			stops[name] = map[bool]string{true: "it is waiting for slot ", false: "it is waiting for the slots "}[len(closed) == 1] + strings.Join(closed, ", ")
 		}
 	}
-	for again := true; again; { // what stops takes others with it
+	for again := true; again; { // a stop spreads to dependent applications
 		again = false
 		for _, name := range slices.Sorted(maps.Keys(stops)) {
 			why := stops[name]
@@ -193,7 +192,8 @@ func (f *Forecast) sentence() string {
 	begin := fmt.Sprintf("If %s restarts now, ", f.Node)
 	apps := ""
 	if len(stopped) > 0 {
-		apps = fmt.Sprintf(", and %s %s (%s)", acts.Plural(len(stopped), "application"), map[bool]string{true: "stops", false: "stop"}[len(stopped) == 1], strings.Join(stopped, ", "))
+		verb := map[bool]string{true: "stops", false: "stop"}[len(stopped) == 1]
+		apps = fmt.Sprintf(", and %s %s (%s)", acts.Plural(len(stopped), "application"), verb, strings.Join(stopped, ", "))
 	}
 	switch {
 	case f.Waits != "":
@@ -210,7 +210,7 @@ func (f *Forecast) sentence() string {
 	return begin + fmt.Sprintf("%d of %d slots stay closed (%s)%s.", len(closed), len(f.Slots), strings.Join(closed, ", "), apps)
 }
 
-// withoutVoter tells what the cluster cannot do while a node is away.
+// withoutVoter returns a warning if the cluster loses its quorum while a node is offline.
 func withoutVoter(node string, around Surroundings) string {
 	if len(around.Voters) < 2 || !slices.Contains(around.Voters, node) {
 		return ""

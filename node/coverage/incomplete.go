@@ -22,7 +22,8 @@ func (k KeyCoverage) DeletedWords(node string) string {
 	if len(k.Deleted[node]) > 1 {
 		was = " were"
 	}
-	return fmt.Sprintf("%s deleted on %s; other nodes keep theirs, and it is not copied back. If applications there need it, store it there again", ListOf(k.Deleted[node])+was, node)
+	return fmt.Sprintf("%s deleted on %s; other nodes keep theirs, and it is not copied back. "+
+		"If applications there need it, store it there again", ListOf(k.Deleted[node])+was, node)
 }
 
 // faults are the differences of one copy that keep it from being present.
@@ -145,19 +146,19 @@ func differenceWords(d reconcile.Difference, mine cluster.Held) string {
 	return objectWords(d) + " has another label"
 }
 
-// incomplete is the presence of a copy with faults, with the reason and what to do.
+// incomplete returns the presence of a copy with faults, with the reason and the remedy.
 func (c *comparison) incomplete(k *KeyCoverage, node string, f faults) (Presence, string) {
-	const most = 4
-	if more := len(f.words) - most; more > 1 {
-		f.words = append(f.words[:most:most], fmt.Sprintf("%d more objects differ", more))
+	const limit = 4
+	if more := len(f.words) - limit; more > 1 {
+		f.words = append(f.words[:limit:limit], fmt.Sprintf("%d more objects differ", more))
 	}
 	p, next := Incomplete, f.remedy
-	switch w, travels := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; {
+	switch w, automatic := c.ways[cluster.Pair{Key: k.Key.Fingerprint, Node: node}]; {
 	case !c.slot.Takes(node):
 		p, next = LeftOut, "It does not participate in the slot, so it is not updated"
 	case w.State == WayDue && !slices.ContainsFunc(w.Senders, func(from string) bool { return c.answers[from].Answers }):
 		next = "It is updated automatically once " + strings.Join(w.Senders, " or ") + " is online again"
-	case travels:
+	case automatic:
 		next = w.updateWords(c.now)
 	case !f.follows:
 	case k.Device:

@@ -29,7 +29,7 @@ type KeyDetails struct {
 	EscrowCopy EscrowCopy `json:"escrow_copy,omitzero"`     // the state of its copy in escrow; zero if there is none
 }
 
-// KeyCopy is a key on one node, as that has reported it.
+// A KeyCopy is a key on one node, as that node has reported it.
 type KeyCopy struct {
 	Node string `json:"node"`
 	cluster.Held
@@ -38,7 +38,7 @@ type KeyCopy struct {
 // A KeyCert is a certificate that is stored with a key.
 type KeyCert struct {
 	Nodes   []string  `json:"nodes"`  // the nodes that have it
-	SHA256  string    `json:"sha256"` // of its DER form; only the beginning where this node has not the certificate
+	SHA256  string    `json:"sha256"` // of its DER form; only a prefix if this node does not have the certificate
 	Here    bool      `json:"here"`   // on this node's token; the rest is known only then
 	Label   string    `json:"label,omitempty"`
 	Subject string    `json:"subject,omitempty"`
@@ -50,10 +50,10 @@ type KeyCert struct {
 	Problem string    `json:"problem,omitempty"`        // why it cannot be read
 }
 
-// MostCertificates bounds those that are told of one key; a CA has a handful.
+// MostCertificates limits the certificates that are listed for one key; a CA has a handful.
 const MostCertificates = 100
 
-// Spread says on which nodes each certificate stands, and tells of those that stand elsewhere only.
+// Spread sets the nodes of each certificate, and adds those that only other nodes have.
 func (d *KeyDetails) Spread(here string) {
 	for i := range d.Beside {
 		d.Beside[i].Nodes = []string{here}
@@ -76,20 +76,20 @@ func (d *KeyDetails) Spread(here string) {
 	}
 }
 
-// HeldIn finds the first node that holds a key, or says which name is wrong.
+// HeldIn returns some node's record of a key, or an error that says whether the slot or the key is unknown.
 func HeldIn(s *cluster.State, slot, fingerprint string) (cluster.Held, error) {
 	if _, ok := s.Slots[slot]; !ok {
-		return cluster.Held{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", slot)})
+		return cluster.Held{}, refuse(cluster.NotFound, "there is no slot %q", slot)
 	}
 	for _, inv := range s.Keys[slot] {
 		if h, ok := inv.Keys[fingerprint]; ok {
 			return h, nil
 		}
 	}
-	return cluster.Held{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no node holds a key with that fingerprint in slot %q", slot)})
+	return cluster.Held{}, refuse(cluster.NotFound, "no node holds a key with that fingerprint in slot %q", slot)
 }
 
-// Describe reads a certificate that another program has put beside a key.
+// Describe parses a certificate that another program has stored with a key.
 func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 	d := KeyCert{Here: true, Label: c.Label, SHA256: fmt.Sprintf("%x", sha256.Sum256(c.DER))}
 	x, err := certs.Parse(c.DER)
@@ -106,7 +106,7 @@ func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 
 func FindKey(s *cluster.State, slot, name string) (string, error) {
 	if _, ok := s.Slots[slot]; !ok {
-		return "", acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", slot)})
+		return "", refuse(cluster.NotFound, "there is no slot %q", slot)
 	}
 	low := strings.ToLower(name)
 	found := map[string]cluster.Held{}
@@ -119,7 +119,11 @@ func FindKey(s *cluster.State, slot, name string) (string, error) {
 	}
 	fp, err := theOne(slot, found)
 	if err == nil && fp == "" {
-		err = acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)})
+		err = refuse(cluster.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)
 	}
 	return fp, err
+}
+
+func refuse(code cluster.Code, format string, args ...any) error {
+	return acts.Refusing(&cluster.Error{Code: code, Message: fmt.Sprintf(format, args...)})
 }

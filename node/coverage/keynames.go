@@ -7,12 +7,12 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// KeyNames are the names of all keys that some node holds in a slot, by fingerprint.
+// KeyNames returns the names of all keys that some node holds in a slot, by fingerprint.
 func KeyNames(held map[string]cluster.Inventory) map[string]KeyName {
 	names := map[string]KeyName{}
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, h := range held[node].Keys {
-			if old, known := names[fp]; !known || len(h.Type) > len(old.Type) { // a token may not tell the size of an imported key
+			if old, known := names[fp]; !known || len(h.Type) > len(old.Type) { // a token may not report the size of an imported key
 				names[fp] = KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: fp}
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Losses is what the cluster would not have any more without a node, as far as the replicated state tells.
+// Losses describes what the cluster would lose with a node, according to the replicated state.
 type Losses struct {
 	Node    string       `json:"node"`
 	Member  bool         `json:"member"`
@@ -24,7 +24,7 @@ type LossesSlot struct {
 	Slot   string   `json:"slot"`
 	Keys   int      `json:"keys"`
 	Alone  int      `json:"alone"`
-	Shared bool     `json:"shared"` // custodians share its code, which goes with the node
+	Shared bool     `json:"shared"` // custodians share its code, which is lost with the node
 	Others []string `json:"others"` // nodes that have the slot, too
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// Many HSMs have no ML-DSA. A seat tells which parameter sets its token has received in the self-test, and is sent no others.
+// Many HSMs have no ML-DSA. A seat reports the parameter sets that its token has received in the self-test, and is sent no others.
 
-// TellMLDSA is what a seat tells of that.
+// TellMLDSA returns the value of Seat.MLDSA for the results of a self-test.
 func TellMLDSA(tested []hsm.Ability) string {
 	return strings.Join(slices.DeleteFunc(pubkey.MLDSATypes(), func(typ string) bool {
 		return !slices.ContainsFunc(tested, func(a hsm.Ability) bool {
@@ -41,7 +41,7 @@ func Unable(s *cluster.State, slot, node, typ string) bool {
 		s.Protocol() >= cluster.ProtocolMLDSA && !slices.Contains(strings.Fields(seat.MLDSA), typ)
 }
 
-// notSent is CannotReceive with the way out that the slot's policy offers.
+// notSent is CannotReceive with the remedy that the slot's policy offers.
 func notSent(s *cluster.State, slot, node, typ string) string {
 	why := CannotReceive(s, slot, node, typ)
 	if Unable(s, slot, node, typ) && s.Slots[slot].Sync.Moves(cluster.Held{Type: typ}) {

@@ -10,9 +10,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// What keeps a key on its token is a code in cluster.Held, with a value behind a colon where there is one. Each reader words it,
-// and decides by the code alone. Until all members speak protocolObstacles, a node tells the sentence that programs before
-// know, and two of these decide by how it begins; states keep such sentences, so obstacleCode reads both.
+// An obstacle keeps a key on its token. cluster.Held stores it as a code, optionally followed by a colon and a value; decisions
+// use only the code. Until all members speak ProtocolObstacles, a node reports the sentence that older programs know, which
+// they match by prefix in two cases. States keep such sentences, so ObstacleCode reads both forms.
 const (
 	ObstacleExtractable  = "not-extractable"
 	ObstaclePublic       = "no-public-key"
@@ -25,7 +25,7 @@ const (
 	ObstacleAlways       = "always-authenticate"
 	ObstacleDestroyed    = "destroyed"
 	ObstacleType         = "type"                       // its certificates can be copied
-	ObstacleFormat       = "format"                     // nor can its certificates; value: what packages cannot say of it
+	ObstacleFormat       = "format"                     // its certificates cannot be copied either; value: what packages cannot express
 	ObstacleDoubt        = "doubt"                      // value: the number of the hsm.DoubtCode, and what the module says
 	ObstacleWithheld     = "withheld"                   // value: the error
 	obstacleCertificates = cluster.ObstacleCertificates // value: how many it has
@@ -33,29 +33,36 @@ const (
 
 const ProtocolObstacles = 3
 
-// An obstacleText is what people read of an obstacle: what is wrong, and what to do where something can be done.
+// An obstacleText describes an obstacle to users, with the remedy if there is one.
 type obstacleText struct {
 	text   string
-	before string // as protocol 2 has it
-	lasts  bool   // nobody can remove it; others end with an upgrade, or with something that is put on the token
+	before string // the sentence of protocol 2
+	lasts  bool   // it is permanent; others end with an upgrade, or with a change on the token
 }
 
 var obstacles = map[string]obstacleText{
 	ObstacleExtractable: {lasts: true,
-		text:   "not extractable: it was created so that it can never leave this token. Only keys with CKA_EXTRACTABLE=true can be copied, and some devices, such as a TPM, create none",
+		text: "not extractable: it was created so that it can never leave this token. " +
+			"Only keys with CKA_EXTRACTABLE=true can be copied, and some devices, such as a TPM, create none",
 		before: "not extractable: it was made so that it can never leave this token. Make such keys with CKA_EXTRACTABLE=true to have them on all nodes"},
 	ObstaclePublic: {
-		text:   "its public key is not on the token, so no other node could recognize or test it: add its public key or its certificate to the token, with the same ID",
-		before: "its public key is not on the token, so it could not be recognized or proved elsewhere. Put its public key or its certificate beside it, with the same ID"},
+		text: "its public key is not on the token, so no other node could recognize or test it: " +
+			"add its public key or its certificate to the token, with the same ID",
+		before: "its public key is not on the token, so it could not be recognized or proved elsewhere. " +
+			"Put its public key or its certificate beside it, with the same ID"},
 	ObstacleCheck: {lasts: true,
 		text:   "this HSM can make no MAC with it, so no other node could recognize or test it",
 		before: "it allows no MAC, so it could not be recognized or proved elsewhere"},
 	ObstacleFilled: {lasts: true,
-		text:   "this HSM adds zero bytes when it wraps this key, and a copy with more than 64 bytes would make other MACs: create a key whose length is a multiple of 8 bytes",
-		before: "this HSM adds zero bytes to it when it is wrapped, and with a secret of more than 64 bytes it would make other MACs elsewhere. Make one whose length is a multiple of 8 bytes"},
+		text: "this HSM adds zero bytes when it wraps this key, and a copy with more than 64 bytes would make other MACs: " +
+			"create a key whose length is a multiple of 8 bytes",
+		before: "this HSM adds zero bytes to it when it is wrapped, and with a secret of more than 64 bytes it would make other MACs elsewhere. " +
+			"Make one whose length is a multiple of 8 bytes"},
 	ObstacleTemplate: {lasts: true,
-		text:   "a template limits what it may wrap, unwrap or derive (CKA_UNWRAP_TEMPLATE or a similar attribute): a copy would not have it, and would give out what this key guards",
-		before: "what it may wrap, unwrap or derive has to fit a template (CKA_UNWRAP_TEMPLATE or one of its siblings), which a copy would not have: it would give out elsewhere what it guards here"},
+		text: "a template limits what it may wrap, unwrap or derive (CKA_UNWRAP_TEMPLATE or a similar attribute): " +
+			"a copy would not have it, and would give out what this key guards",
+		before: "what it may wrap, unwrap or derive has to fit a template (CKA_UNWRAP_TEMPLATE or one of its siblings), " +
+			"which a copy would not have: it would give out elsewhere what it guards here"},
 	ObstacleCurve: {lasts: true, text: "Keyferry does not know its elliptic curve", before: "it is on a curve that Keyferry does not know"},
 	ObstacleUpgrade: {
 		text:   "older programs cannot import such a key: it is copied as soon as all nodes are upgraded",
@@ -66,15 +73,17 @@ var obstacles = map[string]obstacleText{
 	ObstacleAlways: {lasts: true,
 		text:   "it asks for its code each time it is used (CKA_ALWAYS_AUTHENTICATE), so no other node could test it",
 		before: "it asks for its code at each use (CKA_ALWAYS_AUTHENTICATE), so it could not be proved elsewhere"},
-	ObstacleDestroyed:    {text: "somebody has ordered this key to be destroyed on all nodes", before: "it is destroyed everywhere, by order"},
-	ObstacleType:         {lasts: true, text: "its HSM cannot wrap keys of this type: use an EC or RSA key, or a module that wraps Ed25519 keys, such as SoftHSM 2.7", before: "keys of this kind cannot travel"},
+	ObstacleDestroyed: {text: "somebody has ordered this key to be destroyed on all nodes", before: "it is destroyed everywhere, by order"},
+	ObstacleType: {lasts: true,
+		text:   "its HSM cannot wrap keys of this type: use an EC or RSA key, or a module that wraps Ed25519 keys, such as SoftHSM 2.7",
+		before: "keys of this kind cannot travel"},
 	ObstacleFormat:       {lasts: true, text: "keys of this type cannot be copied: %s", before: "keys of this kind cannot travel: %s"},
 	ObstacleDoubt:        {text: "it is not certain which key this is: %s", before: "it is not certain which key this is: %s"},
 	ObstacleWithheld:     {text: "its HSM does not release it: %s", before: "its HSM does not give it out: %s"},
 	obstacleCertificates: {text: "%s certificates have its ID, which is too many: remove those that nobody needs"},
 }
 
-// readObstacle tells the code and the value of an obstacle; the code is empty for a sentence that is not known.
+// readObstacle returns the code and the value of an obstacle. The code is empty for an unknown sentence.
 func readObstacle(s string) (code, value string) {
 	if s == "" {
 		return "", ""
@@ -95,16 +104,16 @@ func readObstacle(s string) (code, value string) {
 	return "", s
 }
 
-// ObstacleCode is what decisions go by.
+// ObstacleCode returns the code of an obstacle, on which decisions are based.
 func ObstacleCode(s string) string {
 	code, _ := readObstacle(s)
 	return code
 }
 
-// lasts reports whether nobody can remove an obstacle.
+// lasts reports whether an obstacle is permanent.
 func lasts(obstacle string) bool { return obstacles[ObstacleCode(obstacle)].lasts }
 
-// ObstacleWords says an obstacle for people.
+// ObstacleWords describes an obstacle to users.
 func ObstacleWords(s string) string {
 	code, value := readObstacle(s)
 	switch code {
@@ -116,7 +125,7 @@ func ObstacleWords(s string) string {
 	return withValue(obstacles[code].text, code, value)
 }
 
-// ObstacleBefore says it as protocol 2 has it.
+// ObstacleBefore returns the sentence of protocol 2 for an obstacle.
 func ObstacleBefore(s string) string {
 	code, value := readObstacle(s)
 	if obstacles[code].before == "" {
@@ -136,7 +145,7 @@ func withValue(text, code, value string) string {
 	return acts.Line(strings.Replace(text, "%s", value, 1))
 }
 
-// InWords is a key as people and their programs read of it.
+// InWords returns h with its obstacle as a sentence, for the console and the API.
 func InWords(h cluster.Held) cluster.Held {
 	h.Obstacle = ObstacleWords(h.Obstacle)
 	return h

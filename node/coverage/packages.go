@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// PackageState is how far a package has come, or what it has come to on one receiver.
+// PackageState is the state of a package, overall or on one receiver.
 type PackageState string
 
 const (
@@ -26,7 +26,7 @@ const (
 	PackageWithdrawn PackageState = "withdrawn" // its receivers have left the cluster
 )
 
-// PackageStates are all of them, in the order in which lists offer them.
+// PackageStates returns all states, in display order.
 func PackageStates() []PackageState {
 	return []PackageState{PackageWaiting, PackageImported, PackageFailed, PackageRefused, PackageExpired, PackageGone, PackageWithdrawn}
 }
@@ -45,7 +45,7 @@ type PackageView struct {
 	By        string       `json:"by,omitempty"`
 	Auto      bool         `json:"by_itself"` // the nodes create, send and import it automatically
 	State     PackageState `json:"state"`
-	Detail    string       `json:"detail"`        // the state, for people
+	Detail    string       `json:"detail"`        // the state, for display
 	On        []PackageOn  `json:"nodes"`         // the result on each receiver; empty if the cluster has no record of the package
 	Here      bool         `json:"here"`          // this node stores the file
 	Mine      bool         `json:"mine"`          // this node created it
@@ -72,14 +72,14 @@ func (v PackageView) ImportedOn(node string) bool {
 	return slices.ContainsFunc(v.On, func(o PackageOn) bool { return o.Node == node && o.Known })
 }
 
-// PackageFilter is which packages a list shows. What is empty does not restrict it.
+// A PackageFilter selects packages. Empty fields match all.
 type PackageFilter struct {
 	Slot  string
 	State PackageState
 	Most  int // of the newest
 }
 
-// Check refuses a state that there is not.
+// Check refuses an unknown state.
 func (f PackageFilter) Check() error {
 	if f.State == "" || slices.Contains(PackageStates(), f.State) {
 		return nil
@@ -91,8 +91,7 @@ func (f PackageFilter) wants(v PackageView) bool {
 	return (f.Slot == "" || f.Slot == v.Slot) && (f.State == "" || f.State == v.State)
 }
 
-// Packages is what node me can tell of all packages that a filter wants, from the state of the cluster and from the
-// files that it keeps.
+// Packages returns the packages that match f, from the cluster's state and the files that node me stores.
 func Packages(s *cluster.State, kept []Staged, me string, now time.Time, f PackageFilter) []PackageView {
 	type one struct {
 		created time.Time
@@ -120,8 +119,8 @@ func Packages(s *cluster.State, kept []Staged, me string, now time.Time, f Packa
 	return views
 }
 
-// ViewPackage is what node me can tell of one package. p is the cluster's record, empty where it has forgotten it or
-// not got it yet; kept is the file here, nil where there is none.
+// ViewPackage returns node me's view of one package. p is the cluster's record, which is empty if it was pruned or has
+// not arrived yet. kept is the local file, or nil.
 func ViewPackage(s *cluster.State, p cluster.Package, kept *Staged, me string, now time.Time) PackageView {
 	v := PackageView{ID: p.ID, Slot: p.Slot, Source: p.Source, Receivers: p.Receivers, Keys: len(p.Keys), Size: p.Size, SHA256: p.SHA256,
 		Created: p.Created, Expires: p.Expires, By: p.By, Auto: p.Auto}
@@ -138,7 +137,7 @@ func ViewPackage(s *cluster.State, p cluster.Package, kept *Staged, me string, n
 	return v
 }
 
-// onReceiver is what came of a package on a receiver.
+// onReceiver returns the state of a package on a receiver.
 func onReceiver(s *cluster.State, p cluster.Package, name string, expires, now time.Time) PackageOn {
 	o := PackageOn{Node: name, State: PackageWaiting}
 	r, known := p.Receipts[name]
@@ -163,8 +162,7 @@ func onReceiver(s *cluster.State, p cluster.Package, name string, expires, now t
 	return o
 }
 
-// standing sums up what came of a package on its receivers: the worst of it, because somebody has to do something
-// about that, and a line that says all.
+// standing returns the worst state of a package on its receivers, because that one needs attention, and a summary of all.
 func (v PackageView) standing(now time.Time) (PackageState, string) {
 	on := map[PackageState][]string{}
 	for _, o := range v.On {
@@ -194,7 +192,6 @@ func (v PackageView) standing(now time.Time) (PackageState, string) {
 	return PackageWithdrawn, v.words(on)
 }
 
-// words are the line that people read.
 func (v PackageView) words(on map[PackageState][]string) string {
 	var parts []string
 	say := func(state PackageState, format string) {

@@ -5,7 +5,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A Plan is what a package would hold, and why it would not hold more.
+// A Plan lists the keys that a package would hold, and why others are left out.
 type Plan struct {
 	Slot         string       `json:"slot"`
 	Receivers    []Receiver   `json:"receivers"`
@@ -41,5 +41,5 @@ type Receiver struct {
 type PlannedKey struct {
 	Key     KeyName  `json:"key"`
 	For     []string `json:"for"`               // receivers that lack it
-	Problem string   `json:"problem,omitempty"` // why it cannot travel
+	Problem string   `json:"problem,omitempty"` // why it cannot be copied
 }

@@ -40,10 +40,10 @@ func (c *comparison) noSlot(node string, stays bool) string {
 	return fmt.Sprintf("%s does not have slot %q: create it there first", node, c.slot.Label)
 }
 
-// settled reports whether the key stays in its HSM, because it must or because somebody has accepted that.
+// settled reports whether the key stays in its HSM, because it must or because a user has accepted that.
 func (k *KeyCoverage) settled() bool { return k.Stays || k.Accepted != nil }
 
-// presence says whether a node has a key and, when it is not so, why and what to do.
+// presence returns whether a node has a key and, if not, the reason and the remedy.
 func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	_, has := c.held[node].Keys[k.Key.Fingerprint]
 	_, seated := c.slot.Seats[node]
@@ -82,7 +82,8 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 			k.Others = map[string]string{}
 		}
 		k.Others[node] = other
-		return Differs, fmt.Sprintf("%s has another key with the same %s (fingerprint %s). Keys are never overwritten: rename or remove one of them", node, what, acts.Short(other))
+		return Differs, fmt.Sprintf("%s has another key with the same %s (fingerprint %s). "+
+			"Keys are never overwritten: rename or remove one of them", node, what, acts.Short(other))
 	}
 	if k.Device {
 		return Missing, notCopied(node)
@@ -102,23 +103,24 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 	return Missing, fmt.Sprintf("create a package for %s", node)
 }
 
-// unlisted is what can be said of a key that a node does not list although another one does that sees the same token. That
-// one may only have looked first; if it stays so, the token is another one, and both have the transport key by a copy.
+// unlisted returns the presence of a key that a node does not list, although another node with the same token does. That
+// one may only have scanned first. If the difference lasts, the tokens are distinct, and one has a copy of the transport key.
 func (c *comparison) unlisted(k *KeyCoverage, node, other string) (Presence, string) {
-	since := Latest(c.held[other].Keys[k.Key.Fingerprint].Since, c.slot.Seats[node].Since) // it cannot tell before it is open
+	since := Latest(c.held[other].Keys[k.Key.Fingerprint].Since, c.slot.Seats[node].Since) // it cannot scan before it is open
 	if c.now.Sub(since) < unlistedMost {
 		return Unknown, fmt.Sprintf("%s sees the same token as %s, which has the key, and has not listed it yet", node, other)
 	}
 	return Missing, fmt.Sprintf("%s has the key and %s does not show it, although both seem to see the same token. If the device copies keys itself, check it. "+
-		"If one token is a copy of the other, delete the keys whose ID begins with %s from the copy: keys are then synchronized between the two", other, node, identity.TransportID)
+		"If one token is a copy of the other, delete the keys whose ID begins with %s from the copy: keys are then synchronized between the two",
+		other, node, identity.TransportID)
 }
 
-// unlistedMost is how long nodes that see the same token may differ in what they list. The slowest look at a token comes
-// sooner, and so do most devices that copy keys by themselves.
+// unlistedMost is how long the lists of nodes with the same token may differ. It exceeds the longest interval between
+// scans, and the delay of most devices that copy keys themselves.
 const unlistedMost = 10 * time.Minute
 
 // conflict finds a key on a node that has the ID or the label of a key which is not there. Two keys that some
-// node holds side by side are no conflict: whoever made them wanted both.
+// node holds side by side are no conflict, because that is taken as intended.
 func (c *comparison) conflict(k *KeyCoverage, node string) (fingerprint, what string) {
 	for _, n := range []name{{"ID", k.Key.ID}, {"label", k.Key.Label}} {
 		if other := c.another(n, k, node); other != "" && !mayBeOne(c.held[node].Keys[other], c.held[k.Holders[0]].Keys[k.Key.Fingerprint]) {
@@ -128,8 +130,8 @@ func (c *comparison) conflict(k *KeyCoverage, node string) (fingerprint, what st
 	return "", ""
 }
 
-// another is the first key with a name on a node that no holder of k has. The answer is the same for all keys
-// with that name and these holders, and is looked for once: thousands of keys may have one label.
+// another returns the first key with a name on a node that no holder of k has. The result is cached by name and
+// holders, because thousands of keys may have one label.
 func (c *comparison) another(n name, k *KeyCoverage, node string) (first string) {
 	list := c.names[n]
 	if len(list) == 0 || len(list) == 1 && list[0] == k.Key.Fingerprint {
@@ -152,7 +154,7 @@ func (c *comparison) another(n name, k *KeyCoverage, node string) (first string)
 	return first
 }
 
-// obstacleOf is why no holder can send the key; empty when one can.
+// obstacleOf returns why no holder can send the key, or "" if one can.
 func obstacleOf(c *KeyCoverage, held map[string]cluster.Inventory) string {
 	obstacle := ""
 	for _, node := range c.Holders {

@@ -85,7 +85,7 @@ func (w *wayfinder) versions(fp string) map[[2]string]cluster.Held {
 	return versions
 }
 
-// offered returns what other nodes may take over from a node's copy of a key.
+// offered returns a node's copy of a key without its outdated certificates.
 func (w *wayfinder) offered(node, fp string) cluster.Held {
 	if w.removals[fp] == nil {
 		w.removals[fp] = RemovalsOf(w.held, fp)
@@ -93,7 +93,7 @@ func (w *wayfinder) offered(node, fp string) cluster.Held {
 	return w.removals[fp].Offered(w.held[node].Keys[fp])
 }
 
-// beside reports whether another node that sees the token of a node has the certificates of o beside a key there.
+// beside reports whether another node with the same token has the key with the certificates of o.
 func (w *wayfinder) beside(node, fp string, o cluster.Held) bool {
 	return slices.ContainsFunc(w.same[node], func(other string) bool {
 		h, has := w.held[other].Keys[fp]

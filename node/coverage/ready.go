@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Wanted names a key that somebody waits for, by its label, its ID or both, and on how many nodes.
+// Wanted names a key to wait for, by its label, its ID or both, and the number of nodes that must have it.
 type Wanted struct {
 	Slot  string
 	Label string // CKA_LABEL
@@ -52,20 +52,20 @@ const (
 	MaxWaiters = 64
 	// MaxWanted is how many keys one request can wait for.
 	MaxWanted = 100
-	// WaitShare bounds what waiting costs: a look that takes 1 ms is followed by a pause of 100 ms, whatever changes.
+	// WaitShare limits the cost of waiting: a check that takes 1 ms is followed by a pause of 100 ms, whatever changes.
 	WaitShare = 100
 )
 
-// Ready is a pure function of the replicated state, of which nodes answer, and of the time.
+// Ready returns whether a key is on enough nodes. It is a pure function of the state, the health of the nodes and the time.
 func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
 	slot, ok := s.Slots[w.Slot]
 	switch {
 	case !ok:
-		return Readiness{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no slot %q", w.Slot)})
+		return Readiness{}, refuse(cluster.NotFound, "there is no slot %q", w.Slot)
 	case w.Label == "" && w.ID == "":
-		return Readiness{}, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: "name the key by its label, its ID or both"})
+		return Readiness{}, refuse(cluster.Invalid, "name the key by its label, its ID or both")
 	case w.ID != strings.ToLower(w.ID) || strings.Trim(w.ID, "0123456789abcdef") != "":
-		return Readiness{}, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("the ID %q is not written in hexadecimal digits, in lower case", w.ID)})
+		return Readiness{}, refuse(cluster.Invalid, "the ID %q is not written in hexadecimal digits, in lower case", w.ID)
 	}
 	part := TakesPart(slot)
 	r := Readiness{Slot: w.Slot, Wanted: w.Nodes, Nodes: []string{}, Missing: []Lack{}}
@@ -73,7 +73,7 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 		r.Wanted = readyOn(slot, part)
 	}
 	if r.Wanted < 1 || r.Wanted > len(part) {
-		return r, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)})
+		return r, refuse(cluster.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
 	}
 	fp, err := named(s.Keys[w.Slot], w)
 	if err != nil {
@@ -102,15 +102,15 @@ func Ready(s *cluster.State, w Wanted, seen func(string) acts.Seen, now time.Tim
 	return r, nil
 }
 
-// WantedKeys pairs the labels and IDs that somebody has given: either list alone, or both in the same order.
+// WantedKeys pairs labels and IDs: either list alone, or both in the same order.
 func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) {
 	n := max(len(labels), len(ids), 1)
 	switch {
 	case len(labels) > 0 && len(ids) > 0 && len(labels) != len(ids):
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(
-			"%s and %s do not form pairs: name all keys by label, all by ID, or each by both", acts.Plural(len(labels), "label"), acts.Plural(len(ids), "ID"))})
+		return nil, refuse(cluster.Invalid, "%s and %s do not form pairs: name all keys by label, all by ID, or each by both",
+			acts.Plural(len(labels), "label"), acts.Plural(len(ids), "ID"))
 	case n > MaxWanted:
-		return nil, acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("%d keys are named, and at most %d are allowed: wait for them in parts", n, MaxWanted)})
+		return nil, refuse(cluster.Invalid, "%d keys are named, and at most %d are allowed: wait for them in parts", n, MaxWanted)
 	}
 	keys := slices.Repeat([]Wanted{{Slot: slot, Nodes: nodes}}, n)
 	for i, label := range labels {
@@ -140,7 +140,7 @@ func AllReady(s *cluster.State, keys []Wanted, seen func(string) acts.Seen, now 
 	return all, nil
 }
 
-// readyOn is on how many nodes a key of a slot must be to count as ready: so many as its policy says, or all that take part.
+// readyOn returns how many nodes must have a key of a slot: the number in its policy, or all participants.
 func readyOn(slot cluster.Slot, part []string) int {
 	if k := min(slot.Sync.Ready, len(part)); k > 0 { // nodes may have left since that was decided
 		return k
@@ -153,7 +153,7 @@ func TakesPart(slot cluster.Slot) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool { return !slot.Takes(node) })
 }
 
-// named finds the fingerprint of the one key that is meant; "" when no node has told of one.
+// named returns the fingerprint of the one key that matches w, or "" if no node has reported one.
 func named(held map[string]cluster.Inventory, w Wanted) (string, error) {
 	found := map[string]cluster.Held{}
 	for _, inv := range held {
@@ -166,7 +166,7 @@ func named(held map[string]cluster.Inventory, w Wanted) (string, error) {
 	return theOne(w.Slot, found)
 }
 
-// theOne is the fingerprint of the only key that was found; "" when there is none.
+// theOne returns the fingerprint of the only key in found, or "" if there is none.
 func theOne(slot string, found map[string]cluster.Held) (string, error) {
 	fps := slices.Sorted(maps.Keys(found))
 	switch len(fps) {
@@ -175,14 +175,14 @@ func theOne(slot string, found map[string]cluster.Held) (string, error) {
 	case 1:
 		return fps[0], nil
 	}
-	const most = 10
+	const limit = 10
 	var list []string
-	for _, fp := range fps[:min(len(fps), most)] {
+	for _, fp := range fps[:min(len(fps), limit)] {
 		list = append(list, fmt.Sprintf("%q with ID %s (fingerprint %s)", found[fp].Label, cmp.Or(found[fp].ID, "none"), acts.Short(fp)))
 	}
-	if len(fps) > most {
-		list = append(list, fmt.Sprintf("%d more", len(fps)-most))
+	if len(fps) > limit {
+		list = append(list, fmt.Sprintf("%d more", len(fps)-limit))
 	}
-	return "", acts.Refusing(&cluster.Error{Code: cluster.Conflict, Message: fmt.Sprintf(
-		"%d keys of slot %q have this name: %s. Use both label and ID, or rename one if both are the same", len(fps), slot, strings.Join(list, ", "))})
+	return "", refuse(cluster.Conflict, "%d keys of slot %q have this name: %s. Use both label and ID, or rename one if both are the same",
+		len(fps), slot, strings.Join(list, ", "))
 }

@@ -8,9 +8,8 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// A token without ECDH is backed up with the help of its node's admin token: see package rewrap.
-
-// What a seat tells of that admin token. It tells nothing of one in an HSM that has not refused.
+// Values of Wrapping.Relay, which describes the admin token that helps to back up a token without ECDH: see package rewrap.
+// It is empty for an admin token in an HSM that has not refused.
 const (
 	RelaySoftware = "software"
 	RelayRefused  = "refused" // in the last backup

@@ -12,16 +12,16 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Nodes may see the same token: a partition of a network HSM, or the one token of a cloud cluster. Then they have one copy of
-// a key between them, and what one does to the token it does to the others. What tells is the transport key, which Keyferry
-// puts on each token once: nodes that state the same one have found it on the same token.
+// Nodes may see the same token: a partition of a network HSM, or the one token of a cloud cluster. Then they share one copy of
+// each key, and a change by one affects all. Keyferry puts one transport key on each token, so nodes that report the same
+// transport key see the same token.
 
-// Tokens says which nodes of a slot see the same token: by node, all that see it with that node, in order. A node with a token
-// of its own is not in it, so it is empty in most clusters.
+// Tokens maps each node of a slot to the sorted nodes that see its token, itself included. It omits nodes with their own
+// token, so it is empty in most clusters.
 type Tokens map[string][]string
 
-// SameTokens goes by what the nodes say in the replicated state. The signatures of their statements are not verified for it:
-// they would prove who says it, which the state tells already, and not that the node has the key.
+// SameTokens groups the nodes by their statements in the replicated state. It does not verify the signatures: they would
+// prove only the author, which the state already shows, and not that the node has the key.
 func SameTokens(slot cluster.Slot) Tokens {
 	if len(slot.Seats) < 2 {
 		return nil
@@ -29,7 +29,7 @@ func SameTokens(slot cluster.Slot) Tokens {
 	by, serials := make(map[string][]string, len(slot.Seats)), map[string]string{}
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		key := cmp.Or(slot.Seats[node].KeyRing, syncpkg.StatedTransport(slot.Seats[node].Receiver))
-		if slot.Sync.Mode == cluster.ByDevice { // by an administrator's word: then a serial number tells, too, where the device does not take that key
+		if slot.Sync.Mode == cluster.ByDevice { // then the serial number counts too, because the device may not accept a transport key
 			serial := slot.Seats[node].Serial
 			if serials[serial] == "" {
 				serials[serial] = cmp.Or(key, "serial number "+serial)
@@ -55,8 +55,7 @@ func SameTokens(slot cluster.Slot) Tokens {
 	return t
 }
 
-// KnownTokens are remembered for those who ask with each new state. The seats of a State do not change, so the same map says
-// the same.
+// KnownTokens caches SameTokens from state to state. The seats of a State are immutable, so the same map gives the same result.
 type KnownTokens struct {
 	seats map[string]cluster.Seat
 	mode  string
@@ -70,7 +69,7 @@ func (k *KnownTokens) Of(slot cluster.Slot) Tokens {
 	return k.same
 }
 
-// Others are the nodes that see the token of a node, too.
+// Others returns the other nodes that see a node's token.
 func (t Tokens) Others(node string) []string {
 	return slices.DeleteFunc(slices.Clone(t[node]), func(other string) bool { return other == node })
 }
@@ -78,7 +77,7 @@ func (t Tokens) Others(node string) []string {
 // Same reports whether two nodes see the same token.
 func (t Tokens) Same(a, b string) bool { return a == b || slices.Contains(t[a], b) }
 
-// Without leaves out of some nodes those that see the token of a node.
+// Without returns nodes without those that see the token of node.
 func (t Tokens) Without(node string, nodes []string) []string {
 	if len(t[node]) == 0 {
 		return nodes
@@ -86,12 +85,12 @@ func (t Tokens) Without(node string, nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(other string) bool { return t.Same(node, other) })
 }
 
-// One reports whether some nodes, in order, see one token between them.
+// One reports whether the sorted nodes all see one token.
 func (t Tokens) One(nodes []string) bool {
 	return len(nodes) == 1 || len(nodes) > 1 && holdAll(t[nodes[0]], nodes)
 }
 
-// Count is how many tokens some nodes see.
+// Count returns the number of distinct tokens that nodes see.
 func (t Tokens) Count(nodes []string) int {
 	n := 0
 	for i, node := range nodes {
@@ -102,7 +101,7 @@ func (t Tokens) Count(nodes []string) int {
 	return n
 }
 
-// Groups are the lists of nodes that see one token, in order.
+// Groups returns the sorted groups of nodes that share a token.
 func (t Tokens) Groups() [][]string {
 	var list [][]string
 	for _, node := range slices.Sorted(maps.Keys(t)) {
@@ -113,7 +112,7 @@ func (t Tokens) Groups() [][]string {
 	return list
 }
 
-// Holder is another node that sees the token of a node and has reported a key there; "" when none has.
+// Holder returns another node that sees a node's token and has reported a key on it, or "".
 func (t Tokens) Holder(held map[string]cluster.Inventory, node, fp string) string {
 	for _, other := range t[node] {
 		if _, has := held[other].Keys[fp]; has && other != node {
@@ -131,16 +130,16 @@ func (t Tokens) OnlyOn(node string) string {
 	return node + " alone holds the key"
 }
 
-// A removal is what is known of a key that was removed from a token, on the node where people decide about it.
+// A removal describes a key that was removed from a token. node is the one on which users decide about it.
 type removal struct {
 	cluster.Gone
 	node     string
 	seen     []string // nodes that see the token; none where it is the node's own
-	released bool     // it may come back, by way of that node
+	released bool     // it may be copied back through that node
 }
 
-// removed finds out whether a key was removed from the token of a node. All that see the token report it; the first of them
-// counts, so that people decide once. On a node where it may come back it counts as removed no more.
+// removed reports whether a key was removed from a node's token. All nodes that see the token report it; the first report
+// counts, so that users decide only once. On the node for which it was released, it no longer counts as removed.
 func (t Tokens) removed(held map[string]cluster.Inventory, node, fp string) (first removal, is bool) {
 	if gone, here := held[node].Gone[fp]; here {
 		first, is = removal{Gone: gone, node: node, seen: t[node]}, true
@@ -168,7 +167,7 @@ func (r removal) from() string {
 	return where + " at " + r.At.UTC().Format("2006-01-02 15:04:05 UTC")
 }
 
-// elsewhere says what becomes of the key on a node where nobody has to decide about it.
+// elsewhere describes the removal for the other nodes that see the token.
 func (r removal) elsewhere() string {
 	if r.released {
 		return fmt.Sprintf("it is copied back to the token that %s see, through %s", ListOf(r.seen), r.node)
@@ -176,8 +175,8 @@ func (r removal) elsewhere() string {
 	return fmt.Sprintf("it was removed %s; restore it on %s, and it is back on all of them", r.from(), r.node)
 }
 
-// Destructions are the orders to destroy keys everywhere, the newest first. What one node says to have destroyed counts for
-// those that see the same token, too, unless they have shown the key with their slot open.
+// Destructions returns the orders to destroy keys everywhere, the newest first. A destruction that one node reports also counts
+// for those that see the same token, unless they list the key with their slot open.
 func Destructions(s *cluster.State) []cluster.Destruction {
 	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b cluster.Destruction) int {
 		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
@@ -207,7 +206,7 @@ func Destructions(s *cluster.State) []cluster.Destruction {
 // SameToken lists the other nodes that see the token which a node has in a slot, in order.
 func SameToken(slot cluster.Slot, node string) []string { return SameTokens(slot).Others(node) }
 
-// SameTokenWords says what it means that some nodes see the same token.
+// SameTokenWords explains what it means that some nodes see the same token.
 func SameTokenWords(nodes []string) string {
 	return fmt.Sprintf("%s see the same token: this is one copy, as far as Keyferry can tell", ListOf(nodes))
 }

@@ -10,16 +10,16 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// HSMs wrap keys for others in different ways (hsm.Schemes). A seat tells which ones its token can use, and the source takes the
-// first that both can. Seats that tell nothing are those of HSMs which do it by ECDH, and those of older programs.
+// HSMs wrap keys in different ways (hsm.Schemes). A seat reports the schemes that its token can use, and the source takes the
+// first that both support. An empty value means ECDH alone, which older programs also use.
 
-// What a seat tells in place of schemes.
+// Values that a seat reports in place of schemes.
 const (
 	Untested = "untested" // the self-test has not ended yet
 	noScheme = "none"
 )
 
-// TellSchemes is what a seat tells of the schemes that its token can use in one direction.
+// TellSchemes encodes the schemes that a token can use in one direction, for its seat.
 func TellSchemes(can []string) string {
 	switch {
 	case len(can) == 0:
@@ -37,7 +37,7 @@ func told(schemes string) []string {
 	return strings.Fields(schemes)
 }
 
-// Scheme is how keys go from one node of a slot to another; empty where they cannot.
+// Scheme returns the scheme for keys from one node of a slot to another, or "" if there is none.
 func Scheme(slot cluster.Slot, from, to string) string {
 	sends, opens := told(slot.Seats[from].Sends), told(slot.Seats[to].Opens)
 	if slot.Seats[to].ReceiverRSA == "" { // it is just being created
@@ -49,7 +49,7 @@ func Scheme(slot cluster.Slot, from, to string) string {
 // byRSA reports whether a receiver needs an RSA key for a scheme.
 func byRSA(scheme string) bool { return hsm.TransportScheme(scheme) == hsm.SchemeRSA }
 
-// mixedSchemes reports whether it has to be asked for each pair of nodes how keys go from one to the other.
+// mixedSchemes reports whether the scheme must be determined for each pair of nodes.
 func mixedSchemes(slot cluster.Slot) bool {
 	for _, seat := range slot.Seats {
 		if seat.Sends != "" || seat.Opens != "" {
@@ -93,10 +93,10 @@ func BacksUp(s *cluster.State, slot, node string) bool {
 	return ForBackups(seat) && (s.Nodes[node].Protocol >= ProtocolRelay || seat.Sends == Untested || slices.Contains(told(seat.Sends), hsm.Scheme))
 }
 
-// schemeWords are what people know the schemes by.
+// schemeWords are the display names of the schemes.
 var schemeWords = map[string]string{hsm.Scheme: "ECDH", hsm.SchemeRSA: "RSA-OAEP with SHA-256", hsm.SchemeWhole: "CKM_RSA_AES_KEY_WRAP"}
 
-// NoScheme is why keys cannot go from one node of a slot to another, and what to do; empty where they can.
+// NoScheme returns why keys cannot be sent from one node of a slot to another, with the remedy, or "" if they can.
 func NoScheme(slot cluster.Slot, from, to string) string {
 	if Scheme(slot, from, to) != "" {
 		return ""
@@ -114,7 +114,8 @@ func NoScheme(slot cluster.Slot, from, to string) string {
 	case hsm.CommonScheme(told(sends), told(opens)) != "":
 		return fmt.Sprintf("%s is creating the key to receive them with", to)
 	}
-	return fmt.Sprintf("the HSM of %s wraps keys by %s only, and that of %s unwraps them by %s only. Allow the same mechanism on both, or add a node whose HSM can use both ways: keys then go through it",
+	return fmt.Sprintf("the HSM of %s wraps keys by %s only, and that of %s unwraps them by %s only. "+
+		"Allow the same mechanism on both, or add a node whose HSM can use both ways: keys then go through it",
 		from, schemeWords[told(sends)[0]], to, schemeWords[told(opens)[0]])
 }
 
@@ -131,7 +132,7 @@ type Gap struct {
 	Why      string // and what to do
 }
 
-// Gaps are those between HSMs that wrap keys in different ways. What one HSM does with no other is not among them.
+// Gaps returns the gaps between HSMs that wrap keys in different ways. It ignores HSMs that support no scheme.
 func Gaps(slot cluster.Slot) (gaps []Gap) {
 	if !mixedSchemes(slot) {
 		return nil

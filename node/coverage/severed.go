@@ -1,14 +1,12 @@
 package coverage
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/node/acts"
 )
 
 // TrustEdge is the trust of one node in another, as it is, or as it was until it was removed.
@@ -20,7 +18,7 @@ type TrustEdge struct {
 	By       string    `json:"by"` // who made or removed it
 }
 
-// Severed is what stops when one node does not trust another any more, and what stays.
+// Severed describes the effects of removing the trust of one node in another.
 type Severed struct {
 	Trusting string           `json:"trusting"`
 	Trusted  string           `json:"trusted"`
@@ -42,7 +40,7 @@ type SeveredSlot struct {
 	Ways  []string `json:"ways"` // the nodes of this slot from which the trusting node still accepts keys
 }
 
-// SeveredPackage is a package on its way.
+// A SeveredPackage is a package in transit.
 type SeveredPackage struct {
 	ID      string    `json:"id"`
 	SHA256  string    `json:"sha256"`
@@ -52,16 +50,16 @@ type SeveredPackage struct {
 	Expires time.Time `json:"expires"`
 }
 
-// Sever finds out what would stop if node trusting did not trust node trusted any more.
+// Sever returns the effects if node trusting no longer trusted node trusted.
 func Sever(s *cluster.State, trusting, trusted string, now time.Time) (Severed, error) {
 	for _, name := range []string{trusting, trusted} {
 		if _, ok := s.Nodes[name]; !ok {
-			return Severed{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
+			return Severed{}, refuse(cluster.NotFound, "there is no node %q in this cluster", name)
 		}
 	}
 	e, ok := s.Edge(trusting, trusted)
 	if !ok || !e.Holds() {
-		return Severed{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("node %q does not trust node %q, so there is no trust to remove", trusting, trusted)})
+		return Severed{}, refuse(cluster.NotFound, "node %q does not trust node %q, so there is no trust to remove", trusting, trusted)
 	}
 	v := Severed{Trusting: trusting, Trusted: trusted, Edge: TrustEdge{trusting, trusted, e.Since, e.Removed, e.By}, Mutual: s.Trusts(trusted, trusting),
 		Slots: []SeveredSlot{}, Packages: []SeveredPackage{}}

@@ -8,17 +8,17 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A SlotTally counts the keys of a slot, for programs that watch over many.
+// A SlotTally counts the keys of a slot, for monitoring.
 type SlotTally struct {
 	Slot   string
 	Wanted int                         // nodes on which a key must be to count as ready
 	Ready  int                         // keys that are
-	Waits  int                         // keys that are not, and nobody has accepted that
-	Stuck  int                         // keys that cannot travel to nodes that lack them, and nobody has accepted that
+	Waits  int                         // keys that are not, unless that is accepted
+	Stuck  int                         // keys that cannot be copied to nodes that lack them, unless that is accepted
 	Stays  int                         // keys that stay where they are on purpose
-	On     map[string]map[Presence]int // keys by node and how they are there
+	On     map[string]map[Presence]int // keys by node and presence
 	Alone  map[string]int              // keys by the one node that holds them
-	Oldest map[Presence]time.Duration  // how long the oldest gap of each kind is there
+	Oldest map[Presence]time.Duration  // the age of the oldest gap of each kind
 
 	Underway int // packages that some receiver has not imported yet, and still can
 }
@@ -28,7 +28,8 @@ func Tally(s *cluster.State, coverage []KeyCoverage, now time.Time) []SlotTally 
 	tallies, parts := map[string]*SlotTally{}, map[string][]string{}
 	for label, slot := range s.Slots {
 		parts[label] = TakesPart(slot)
-		t := &SlotTally{Slot: label, Wanted: max(1, readyOn(slot, parts[label])), On: map[string]map[Presence]int{}, Alone: map[string]int{}, Oldest: map[Presence]time.Duration{}}
+		t := &SlotTally{Slot: label, Wanted: max(1, readyOn(slot, parts[label])), On: map[string]map[Presence]int{},
+			Alone: map[string]int{}, Oldest: map[Presence]time.Duration{}}
 		for node := range s.Nodes {
 			t.On[node] = map[Presence]int{}
 		}
@@ -86,7 +87,7 @@ func (t *SlotTally) add(k KeyCoverage, part []string, now time.Time) {
 	}
 }
 
-// Custodians are how many must come together for a code in shares, and of whom.
+// Custodians returns the threshold and the custodians of a seat's shared code.
 func Custodians(slot cluster.Slot, seat cluster.Seat) (threshold int, holders []string) {
 	p, _ := slot.Generation(seat.Generation)
 	return p.Threshold, p.Holders()

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Theft is what is compromised if a node is stolen or taken over, and what declaring it stolen withdraws.
+// A Theft lists what is compromised if a node is stolen or taken over, and what declaring it stolen withdraws.
 type Theft struct {
 	Losses
 	Protector string     `json:"protector"` // what protects its stored codes: "file", "passphrase", "credential" or "tpm"
@@ -37,7 +37,7 @@ type TheftKey struct {
 	Escrow bool `json:"escrow,omitempty"` // the node had the master escrow key that opens it, and not the key itself
 }
 
-// TheftOf is what is compromised with a member.
+// TheftOf returns what would be compromised with a member.
 func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
 	name := l.Node
 	v := Theft{Losses: l, Protector: s.Nodes[name].Protector, Held: []TheftKey{}}
@@ -64,7 +64,7 @@ func TheftOf(s *cluster.State, l Losses, now time.Time) Theft {
 	return v
 }
 
-// Thefts are the nodes that were declared stolen, the latest first.
+// Thefts returns the nodes that were declared stolen, the latest first.
 func Thefts(s *cluster.State) []Theft {
 	list := []Theft{}
 	for record, r := range s.Stolen {
@@ -81,7 +81,8 @@ func Thefts(s *cluster.State) []Theft {
 }
 
 func theftKey(s *cluster.State, same Tokens, k cluster.StolenKey, thief string) TheftKey {
-	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: same.Sharers(s.Keys[k.Slot], thief, k.Key), Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By, Escrow: k.Escrow}
+	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: same.Sharers(s.Keys[k.Slot], thief, k.Key),
+		Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By, Escrow: k.Escrow}
 	for _, app := range slices.Sorted(maps.Keys(s.Apps)) {
 		if slices.Contains(s.Apps[app].Slots, k.Slot) {
 			v.Apps = append(v.Apps, app)

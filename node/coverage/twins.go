@@ -16,13 +16,13 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// A key has a twin on each node that holds it. Their attributes are compared when one is imported, with what the package
-// promised, and from then on between the nodes, since other programs can change them.
+// The attributes of a key are compared with the package at import, and from then on between the nodes that hold it, since
+// other programs can change them.
 
-// Traits writes down the attributes for which cluster.Held has no field of its own: a letter for each, and its value.
-// Each key has them on each node in the replicated state, so they are short; "u1 p4 b~ e~ k0" is a usual one. Usages are
-// the bits of hsm.Usage, dates have eight digits, and of what may be long there is a digest, which tells that it
-// differs. What is not set is left out. A ~ marks what the module is known not to keep as it was given.
+// Traits encodes the attributes for which cluster.Held has no field: a letter for each, and its value. The replicated state
+// has them for each key on each node, so they are short, such as "u1 p4 b~ e~ k0". Usages are the bits of hsm.Usage, dates
+// have eight digits, long values are replaced by a digest, and unset ones are omitted. A ~ marks an attribute that the
+// module is known not to preserve.
 func Traits(k hsm.Key, u hsm.Unkept) string {
 	var parts []string
 	add := func(letter, value string, unkept bool) {
@@ -55,7 +55,7 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 	return strings.Join(parts, " ")
 }
 
-// publicNames is what the public key object is called, where that is not what its key is called.
+// publicNames returns the ID and label of the public key object, if they differ from the key's.
 func publicNames(k hsm.Key) []byte {
 	p := k.PublicStored
 	if bytes.Equal(p.ID, k.ID) && p.Label == k.Label {
@@ -64,7 +64,7 @@ func publicNames(k hsm.Key) []byte {
 	return fmt.Appendf(nil, "%x %s", p.ID, p.Label)
 }
 
-// brief is enough to see that something is not the same; empty for nothing.
+// brief returns a short digest for detecting differences, or "" for empty input.
 func brief(b []byte) string {
 	if len(b) == 0 {
 		return ""
@@ -73,21 +73,21 @@ func brief(b []byte) string {
 	return fmt.Sprintf("%x", sum[:3])
 }
 
-// An attribute is one in which the twins of a key can differ.
+// An attribute is a property in which the copies of a key can differ.
 type attribute struct {
 	Name   string
-	value  string // for people
-	unkept bool   // the module does not keep it, or nobody has told it
+	value  string // for display
+	unkept bool   // the module does not preserve it, or it was not reported
 }
 
-// Attributes are those of a key on a node, the same ones in the same order for each key.
+// Attributes returns the attributes of a key on a node, the same ones in the same order for each key.
 func Attributes(h cluster.Held) []attribute {
-	told := map[byte]string{}
+	traits := map[byte]string{}
 	for _, part := range strings.Fields(h.Traits) {
-		told[part[0]] = part[1:]
+		traits[part[0]] = part[1:]
 	}
 	trait := func(letter byte, name string, words func(string) string) attribute {
-		value, unkept := strings.CutSuffix(told[letter], "~")
+		value, unkept := strings.CutSuffix(traits[letter], "~")
 		if value != "" {
 			value = words(value)
 		}
@@ -107,26 +107,27 @@ func Attributes(h cluster.Held) []attribute {
 	}
 	digest := func(s string) string { return "one with the digest " + s }
 	yes := map[bool]string{true: "yes", false: "no"}
-	_, object := told['p']
+	_, object := traits['p']
 	public := yes[object]
-	if own := told['n']; own != "" {
+	if own := traits['n']; own != "" {
 		public += ", with names of its own (digest " + own + ")"
 	}
 	return []attribute{
-		{"label", cmp.Or(h.Label, "none"), false}, {"ID", cmp.Or(h.ID, "none"), false}, {"extractable", yes[h.Extractable], false}, {"sensitive", yes[h.Sensitive], false},
+		{"label", cmp.Or(h.Label, "none"), false}, {"ID", cmp.Or(h.ID, "none"), false},
+		{"extractable", yes[h.Extractable], false}, {"sensitive", yes[h.Sensitive], false},
 		trait('u', "usages", usages), {"public key object", public, h.Traits == ""}, trait('p', "usages of the public key", usages),
 		trait('b', "start date", date), trait('e', "end date", date), trait('s', "subject", digest), trait('m', "allowed mechanisms", digest),
 		trait('r', "rules", rules),
 	}
 }
 
-// Unlike is an attribute that a key has not alike on all nodes which hold it.
+// Unlike is an attribute that differs between the nodes that hold a key.
 type Unlike struct {
 	Attribute string            `json:"attribute"`
 	Values    map[string]string `json:"values"` // by node, without those whose modules do not keep it
 }
 
-// String says all in a line: "start date: 2026-01-02 on node1; none on node2, node3".
+// String returns one line: "start date: 2026-01-02 on node1; none on node2, node3".
 func (u Unlike) String() string {
 	on := map[string][]string{}
 	for _, node := range slices.Sorted(maps.Keys(u.Values)) {
@@ -139,7 +140,7 @@ func (u Unlike) String() string {
 	return u.Attribute + ": " + strings.Join(parts, "; ")
 }
 
-// Differences compares the twins of a key.
+// Differences compares the copies of a key.
 func Differences(copies []KeyCopy) []Unlike {
 	list := []Unlike{}
 	values := map[string]map[string]string{}
@@ -161,8 +162,8 @@ func Differences(copies []KeyCopy) []Unlike {
 	return list
 }
 
-// Unkept are the attributes in which a key that was imported is not on the token as the package names it: those that
-// the token has lost, and those that its module is known not to keep.
+// Unkept returns the attributes of an imported key that differ from the package: those that the token has lost, and those
+// that its module is known not to preserve.
 func Unkept(promised, found cluster.Held) (lost, never []string) {
 	if promised.Label == "" { // it has that of a certificate, and there may be several
 		promised.Label = found.Label
@@ -183,6 +184,6 @@ func Unkept(promised, found cluster.Held) (lost, never []string) {
 	return lost, never
 }
 
-// ReadAgain is how long after a difference the token is read once more: an object that another process is just reading
+// ReadAgain is the delay before a token is read again after a difference: an object that another process is just reading
 // may seem to lack something.
 const ReadAgain = 50 * time.Millisecond

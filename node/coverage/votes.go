@@ -2,10 +2,10 @@ package coverage
 
 import "fmt"
 
-// Votes is how many nodes of the cluster have a vote, and how many of those answer now.
+// Votes counts the voting nodes, and those of them that answer.
 type Votes struct{ Voters, Answer int }
 
-// CountVotes asks of each voter whether it answers.
+// CountVotes counts the voters that answer.
 func CountVotes(voters []string, answers func(node string) bool) Votes {
 	v := Votes{Voters: len(voters)}
 	for _, name := range voters {
@@ -16,7 +16,7 @@ func CountVotes(voters []string, answers func(node string) bool) Votes {
 	return v
 }
 
-// Needed is how many must reach one another for each change.
+// Needed returns the size of a quorum.
 func (v Votes) Needed() int { return v.Voters/2 + 1 }
 
 // String says what the loss of another node means.

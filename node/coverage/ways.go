@@ -12,13 +12,13 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Way is a key that a node lacks, or whose certificates it lacks, and what becomes of that.
+// A Way is the state of copying a key, or its certificates, to a node that lacks it.
 type Way struct {
 	Key     string    `json:"key"`  // fingerprint
 	Node    string    `json:"node"` // that lacks it
 	State   WayState  `json:"state"`
 	Senders []string  `json:"senders,omitempty"` // that could send it, the first to do so first
-	Certs   bool      `json:"certs,omitempty"`   // the key is there, and certificates are not that stand beside it elsewhere
+	Certs   bool      `json:"certs,omitempty"`   // the node has the key, and lacks certificates that other nodes have
 	Package string    `json:"package,omitempty"` // that it is in, while it is under way
 	Tries   int       `json:"tries,omitempty"`   // packages that did not bring it
 	Next    time.Time `json:"next,omitzero"`     // when it is tried again
@@ -26,7 +26,7 @@ type Way struct {
 	Failure string    `json:"failure,omitempty"` // why the last try failed, where the node has said so
 }
 
-// WayState is what becomes of a key that a node lacks.
+// WayState is the state of a Way.
 type WayState string
 
 // States of a Way.
@@ -36,19 +36,19 @@ const (
 	WayReleases WayState = "waits for release"      // a person must release it
 	WayRemoved  WayState = "removed here"           // it was here, and a person has to say whether it comes back
 	WayDeleted  WayState = "deletion follows"       // a program has deleted it here, and the others are about to follow
-	WayByHand   WayState = "by hand"                // people create the packages of this slot
+	WayByHand   WayState = "by hand"                // users create the packages of this slot
 	WayBlocked  WayState = "cannot go as it is"     // something prevents it
 	WayByDevice WayState = "copied by the HSM"      // the policy leaves copying to the HSM
 	WayWaits    WayState = "waits for the receiver" // its slot is closed, or has not reported its keys
 )
 
-// retryFirst and retryMost bound the pause after a package that brought nothing: each is twice the one before.
+// RetryFirst and RetryMost bound the pause after a package that brought nothing: each is twice the one before.
 const (
 	RetryFirst = 5 * time.Second
 	RetryMost  = 30 * time.Minute
 )
 
-// RetryPause is how long a key waits after so many packages that did not bring it.
+// RetryPause returns how long a key waits after tries failed packages.
 func RetryPause(tries int) time.Duration {
 	if tries > 10 {
 		return RetryMost
@@ -56,13 +56,13 @@ func RetryPause(tries int) time.Duration {
 	return min(RetryFirst<<max(tries-1, 0), RetryMost)
 }
 
-// Ways are the ways of all keys of a slot to all nodes that lack them, by key and node, under a policy. It is a pure
-// function of the replicated state, so that each node finds the same. Its cost is linear in keys times nodes.
+// Ways returns the ways of all keys of a slot to the nodes that lack them, under a policy. It is a pure function
+// of the replicated state, so that all nodes agree. Its cost is linear in keys times nodes.
 func Ways(s *cluster.State, label string, policy cluster.SyncPolicy, now time.Time) []Way {
 	return NewCensus().Ways(s, label, policy, now)
 }
 
-// Ways costs, once the census is made, as much as there are keys in the slot, and ways.
+// Ways is like the function Ways. Once the census is built, its cost is linear in the keys of the slot plus the ways.
 func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy, now time.Time) []Way {
 	slot := s.Slots[label]
 	c.take(slot, s.Keys[label])
@@ -74,7 +74,8 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 	if len(prints) == 0 {
 		return nil
 	}
-	w := wayfinder{s: s, slot: slot, held: s.Keys[label], policy: policy, keys: c.keys, same: c.same.Of(slot), mixed: mixedSchemes(slot), able: map[string][]string{}, trustful: map[string]bool{}, removals: map[string]Removals{}, now: now}
+	w := wayfinder{s: s, slot: slot, held: s.Keys[label], policy: policy, keys: c.keys, same: c.same.Of(slot),
+		mixed: mixedSchemes(slot), able: map[string][]string{}, trustful: map[string]bool{}, removals: map[string]Removals{}, now: now}
 	w.compare = comparison{state: s, slot: slot, held: w.held, names: c.names(), found: map[question]string{}}
 	slot.Sync = policy
 	w.reports = entries.In(s, slot, now)
@@ -88,7 +89,7 @@ func (c *Census) Ways(s *cluster.State, label string, policy cluster.SyncPolicy,
 	return list
 }
 
-// A wayfinder is what ways looks at.
+// A wayfinder holds the inputs and caches of Census.Ways.
 type wayfinder struct {
 	s       *cluster.State
 	slot    cluster.Slot
@@ -114,8 +115,8 @@ const ProtocolCertificates = 2
 
 const NeedsCertificates = "it runs an older program, which cannot import certificates without their key: upgrade it first"
 
-// MaxWaiting is how many packages are on their way to one node at a time. Without a limit, each key that is made
-// while a node is away would be a package; more than the cluster remembers, so that what it forgets is sent anew.
+// MaxWaiting limits the packages in transit to one node. Without it, each key that is created while a node is offline would
+// be a package. The cluster would forget the oldest of them, and their keys would be sent again.
 const MaxWaiting = 20
 
 // takes reports whether a node takes part under the policy.
@@ -130,14 +131,14 @@ func (w *wayfinder) lacks(node, fp string) bool {
 		_, lacks := w.certs[cluster.Pair{Key: fp, Node: node}]
 		return lacks
 	}
-	return !has && w.same.Holder(w.held, node, fp) == "" // else the node has only not listed it yet
+	return !has && w.same.Holder(w.held, node, fp) == "" // otherwise the node has just not listed it yet
 }
 
-// to are the ways to one node.
+// to returns the ways to one node.
 func (w *wayfinder) to(node string, prints []string) []Way {
 	inv := w.held[node]
 	var list []Way
-	free := 0 // keys that would go without a person's word
+	free := 0 // keys that would be copied without a release
 	for _, fp := range prints {
 		if !w.lacks(node, fp) {
 			continue
@@ -153,13 +154,14 @@ func (w *wayfinder) to(node string, prints []string) []Way {
 	}
 	for i, way := range list {
 		if _, released := inv.Released[way.Key]; way.State == WayDue && !released && !way.Certs {
-			list[i].State, list[i].Reason = WayReleases, fmt.Sprintf("%d keys at once are more than the %d that may be copied to a node automatically: release them", free, w.policy.Most)
+			list[i].State = WayReleases
+			list[i].Reason = fmt.Sprintf("%d keys at once are more than the %d that may be copied to a node automatically: release them", free, w.policy.Most)
 		}
 	}
 	return list
 }
 
-// way is the way of one key to one node that lacks it.
+// way returns the way of one key to one node that lacks it.
 func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 	mine, has := inv.Keys[fp]
 	way := Way{Key: fp, Node: node, Certs: has}
@@ -210,7 +212,8 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 		other, what = w.reports.Conflict(way.Senders[0], node, fp)
 	}
 	if other != "" {
-		return say(WayBlocked, "%s has another key with the same %s (fingerprint %s). Keys are never overwritten: rename or remove one of them", node, what, acts.Short(other))
+		return say(WayBlocked, "%s has another key with the same %s (fingerprint %s). Keys are never overwritten: rename or remove one of them",
+			node, what, acts.Short(other))
 	}
 	if state, why := w.hurdle(fp, node, h); state != "" {
 		return say(state, "%s", why)
@@ -218,13 +221,13 @@ func (w *wayfinder) way(fp, node string, inv cluster.Inventory) Way {
 	way.State, way.Reason = WayDue, trip.Reason
 	if trip.Tries > 0 {
 		way.Next = trip.Last.Add(RetryPause(trip.Tries))
-		first := trip.Tries % len(way.Senders) // what one could not bring, another may
+		first := trip.Tries % len(way.Senders) // another sender may succeed
 		way.Senders = append(way.Senders[first:len(way.Senders):len(way.Senders)], way.Senders[:first]...)
 	}
 	return way
 }
 
-// hurdle is why a key that others could send is not due: its receiver is not ready, or a person has to act.
+// hurdle returns why a key that others could send is not due: its receiver is not ready, or a user has to act.
 func (w *wayfinder) hurdle(fp, node string, h cluster.Held) (WayState, string) {
 	inv, seat := w.held[node], w.slot.Seats[node]
 	_, has := inv.Keys[fp]
@@ -252,12 +255,13 @@ func (w *wayfinder) hurdle(fp, node string, h cluster.Held) (WayState, string) {
 	case w.policy.Mode == cluster.OnApproval && !released && !has:
 		return WayReleases, fmt.Sprintf("it must be released for %s", node)
 	case w.waiting[node] >= MaxWaiting:
-		return WayWaits, fmt.Sprintf("%s are already waiting for %s; it is in the next one, as soon as one of them has been imported", acts.Plural(w.waiting[node], "package"), node)
+		return WayWaits, fmt.Sprintf("%s are already waiting for %s; it is in the next one, as soon as one of them has been imported",
+			acts.Plural(w.waiting[node], "package"), node)
 	}
 	return "", ""
 }
 
-// followed is the deletion of a key from the token of a node, where others are about to follow it.
+// followed returns the deletion of a key from a node's token, if others are about to follow it.
 func (w *wayfinder) followed(fp, node string) *Deletion {
 	pending := func(node string) bool { return !w.held[node].Gone[fp].Due.IsZero() }
 	if !pending(node) && !slices.ContainsFunc(w.same[node], pending) {
@@ -266,8 +270,8 @@ func (w *wayfinder) followed(fp, node string) *Deletion {
 	return DeletionOf(w.s, w.slot.Label, fp)
 }
 
-// senders are the nodes that could send a key to another: those that hold it, from which that one takes packages,
-// and which it does not leave by a rule. First comes who had it first.
+// senders returns the nodes that could send a key to another: those that hold it, that the receiver trusts, and that no
+// rule excludes. The one that had it first comes first.
 func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, why string) {
 	if able := w.ableTo(fp); mine.Fingerprint == "" && len(able) > 0 && w.trustsAll(to) && !w.mixed {
 		return able, ""
@@ -284,7 +288,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	for _, node := range holders {
 		h := w.held[node].Keys[fp]
 		switch {
-		case h.Obstacle != "" && (mine.Fingerprint == "" || ObstacleCode(h.Obstacle) == ObstacleFormat): // certificates travel without their key
+		case h.Obstacle != "" && (mine.Fingerprint == "" || ObstacleCode(h.Obstacle) == ObstacleFormat): // certificates can be sent without their key
 			why = ObstacleWords(h.Obstacle)
 		case !w.s.Trusts(to, node):
 		case w.slot.Seats[node].Waits:
@@ -321,8 +325,7 @@ func (w *wayfinder) senders(fp, to string, mine cluster.Held) (list []string, wh
 	return nil, fmt.Sprintf("%s does not trust %s: add the trust under \"Cluster\", \"Trust\"", to, strings.Join(holders, " or "))
 }
 
-// ableTo are the nodes that could send a key to any that trusts them all, the first to have it first. It is looked for
-// once for all receivers.
+// ableTo returns the nodes that could send a key to a receiver that trusts them all, the earliest holder first. It is cached.
 func (w *wayfinder) ableTo(fp string) []string {
 	list, known := w.able[fp]
 	if !known {
@@ -365,7 +368,7 @@ func (w *wayfinder) bySince(fp string, nodes []string) {
 	}
 }
 
-// Words say what becomes of the key, for people.
+// Words describes the state of copying the key, for display.
 func (w Way) Words(now time.Time) string {
 	switch {
 	case w.State == WayGoing:
@@ -385,7 +388,7 @@ func (w Way) Words(now time.Time) string {
 	return fmt.Sprintf("%s did not bring it to %s (%s); it %s", acts.Plural(w.Tries, "package"), w.Node, w.Reason, again)
 }
 
-// updateWords say what becomes of the names and certificates that a node lacks, as a sentence.
+// updateWords describes the state of updating the names and certificates that a node lacks, as a sentence.
 func (w Way) updateWords(now time.Time) string {
 	switch {
 	case w.Tries > 0 && (w.State == WayDue || w.State == WayGoing):

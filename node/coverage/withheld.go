@@ -2,8 +2,6 @@ package coverage
 
 import "regexp"
 
-// Why an HSM does not release a key it says with a PKCS#11 code. People get that in words, with the code behind them.
-
 var returnCode = regexp.MustCompile(`CKR_[A-Z0-9_]+`)
 
 var withheldWords = map[string]string{
@@ -27,7 +25,7 @@ var withheldWords = map[string]string{
 	"CKR_USER_NOT_LOGGED_IN":             "its token was closed; this is tried again",
 }
 
-// inOwnWords says an error of an HSM for people; one that nobody has put into words stays as it is.
+// inOwnWords explains the PKCS#11 code with which an HSM refused to release a key. An unknown error is returned unchanged.
 func inOwnWords(err string) string {
 	code := returnCode.FindString(err)
 	if words, known := withheldWords[code]; known {
