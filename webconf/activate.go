@@ -225,15 +225,15 @@ func activateAll(c *call) error {
 func openingMark(result string) words.Mark {
 	switch result {
 	case acts.Opened:
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Active"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Active"}
 	case acts.Changed:
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Done"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
 	case acts.Waits:
-		return words.Mark{Tone: "warn", Icon: "wait", Word: "Waiting for others"}
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting for others"}
 	case acts.Unreachable:
-		return words.Mark{Tone: "mute", Icon: "unknown", Word: "Offline"}
+		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Offline"}
 	}
-	return words.Mark{Tone: "bad", Icon: "bad", Word: "Not activated"}
+	return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Not activated"}
 }
 
 // purposeWord is what shares are for, in words for a table.

@@ -315,13 +315,13 @@ func restartApplication(c *call) error {
 func runMark(r situation.AppState) words.Mark {
 	switch {
 	case r.Restarting:
-		return words.Mark{Tone: "warn", Icon: "wait", Word: "Restarting"}
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Restarting"}
 	case r.Hold.Stopped():
-		return words.Mark{Tone: "warn", Icon: "warn", Word: "Restart postponed"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Restart postponed"}
 	case r.Waits != "" || r.Hold.Cause != "":
-		return words.Mark{Tone: "warn", Icon: "wait", Word: "Waiting"}
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting"}
 	case r.Time.IsZero():
-		return words.Mark{Tone: "mute", Icon: "free", Word: "Never restarted"}
+		return words.Mark{Tone: words.Mute, Icon: "free", Word: "Never restarted"}
 	}
 	return words.RestartMark(r.OK)
 }

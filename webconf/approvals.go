@@ -90,26 +90,26 @@ var pastColumns = []listing.Column[approvals.View]{
 func approvalMark(a approvals.View) words.Mark {
 	switch {
 	case a.Ready() && a.Mine:
-		return words.Mark{Tone: "warn", Icon: "alert", Word: "Approved: ready to run"}
+		return words.Mark{Tone: words.Warn, Icon: "alert", Word: "Approved: ready to run"}
 	case a.Ready():
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Approved, not run yet"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Approved, not run yet"}
 	case a.Outdated:
-		return words.Mark{Tone: "warn", Icon: "alert", Word: "Outdated"}
+		return words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outdated"}
 	case a.State == cluster.ApprovalWaiting && a.Needs == 0:
-		return words.Mark{Tone: "mute", Icon: "info", Word: "Not needed, or no longer possible"}
+		return words.Mark{Tone: words.Mute, Icon: "info", Word: "Not needed, or no longer possible"}
 	case a.State == cluster.ApprovalWaiting:
 		p := a.Progress()
-		return words.Mark{Tone: "warn", Icon: "wait", Word: fmt.Sprintf("Waiting: %d of %d", p.Has, p.Needs)}
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: fmt.Sprintf("Waiting: %d of %d", p.Has, p.Needs)}
 	case a.State == cluster.ApprovalUsed:
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Done"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
 	case a.State == cluster.ApprovalFailed:
-		return words.Mark{Tone: "bad", Icon: "bad", Word: "Failed"}
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
 	case a.State == cluster.ApprovalRejected:
-		return words.Mark{Tone: "bad", Icon: "none", Word: "Rejected"}
+		return words.Mark{Tone: words.Bad, Icon: "none", Word: "Rejected"}
 	case a.State == cluster.ApprovalWithdrawn:
-		return words.Mark{Tone: "mute", Icon: "none", Word: "Withdrawn"}
+		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Withdrawn"}
 	}
-	return words.Mark{Tone: "mute", Icon: "wait", Word: "Expired"}
+	return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Expired"}
 }
 
 // PolicyWord is an act that a policy can be about, in words.

@@ -31,15 +31,15 @@ func newSeal(a audit.AuditStatus, seq uint64, cover covering) seal {
 	c, ok, err := cover(seq)
 	switch {
 	case a.Damage != "":
-		return seal{words.Mark{Tone: "bad", Icon: "bad", Word: "Not verified"}, c, a.Damage}
+		return seal{words.Mark{Tone: words.Bad, Icon: "bad", Word: "Not verified"}, c, a.Damage}
 	case seq < a.CheckedFrom || seq > a.CheckedTo:
-		return seal{words.Mark{Tone: "mute", Icon: "wait", Word: "Not checked yet"}, cluster.Checkpoint{}, ""}
+		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not checked yet"}, cluster.Checkpoint{}, ""}
 	case !ok:
-		return seal{words.Mark{Tone: "mute", Icon: "wait", Word: "Not signed yet"}, cluster.Checkpoint{}, ""}
+		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not signed yet"}, cluster.Checkpoint{}, ""}
 	case err != nil:
-		return seal{words.Mark{Tone: "bad", Icon: "bad", Word: "Signature invalid"}, c, err.Error()}
+		return seal{words.Mark{Tone: words.Bad, Icon: "bad", Word: "Signature invalid"}, c, err.Error()}
 	}
-	return seal{words.Mark{Tone: "ok", Icon: "check", Word: "Signed"}, c, ""}
+	return seal{words.Mark{Tone: words.OK, Icon: "check", Word: "Signed"}, c, ""}
 }
 
 type auditEntryView struct {
@@ -106,5 +106,5 @@ func alertMark(alert string) words.Mark {
 	if w, ok := alertWords[alert]; ok {
 		word = w
 	}
-	return words.Mark{Tone: "bad", Icon: "alert", Word: word}
+	return words.Mark{Tone: words.Bad, Icon: "alert", Word: word}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/console/listing"
-	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httpserve"
 	"github.com/keyferry/keyferry/node/acts"
@@ -153,21 +152,21 @@ func drilledPageOf(v drilledView) page {
 func drillMark(d cluster.Drill) words.Mark {
 	switch {
 	case d.Passed():
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Passed"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Passed"}
 	case d.Good():
-		return words.Mark{Tone: situation.Warn, Icon: "warn", Word: "Incomplete"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Incomplete"}
 	}
-	return words.Mark{Tone: situation.Bad, Icon: "bad", Word: "Failed"}
+	return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
 }
 
 func drilledMark(r syncpkg.DrillResult) words.Mark {
 	switch r {
 	case syncpkg.Proved:
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Verified"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Verified"}
 	case syncpkg.Unknown:
-		return words.Mark{Tone: "mute", Icon: "check", Word: "Verified, not recorded"}
+		return words.Mark{Tone: words.Mute, Icon: "check", Word: "Verified, not recorded"}
 	case syncpkg.Missing:
-		return words.Mark{Tone: situation.Warn, Icon: "minus", Word: "Not in the backup"}
+		return words.Mark{Tone: words.Warn, Icon: "minus", Word: "Not in the backup"}
 	}
-	return words.Mark{Tone: situation.Bad, Icon: "bad", Word: "Cannot be restored"}
+	return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Cannot be restored"}
 }

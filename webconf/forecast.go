@@ -32,13 +32,13 @@ func newRestartView(v *situation.Situation, r listing.Request) listing.List[node
 func forecastMark(f coverage.Forecast) words.Mark {
 	switch {
 	case f.Waits != "" || len(f.Stopped()) > 0:
-		return words.Mark{Tone: "bad", Icon: "alert", Word: "Manual action needed"}
+		return words.Mark{Tone: words.Bad, Icon: "alert", Word: "Manual action needed"}
 	case len(f.Closed()) > 0:
-		return words.Mark{Tone: "warn", Icon: "warn", Word: "Slots stay closed"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Slots stay closed"}
 	case f.Doubt != "":
-		return words.Mark{Tone: "mute", Icon: "unknown", Word: "Not certain"}
+		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not certain"}
 	}
-	return words.Mark{Tone: "ok", Icon: "ok", Word: "Recovers automatically"}
+	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Recovers automatically"}
 }
 
 func restartPage(c *call) error {

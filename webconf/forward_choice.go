@@ -56,9 +56,9 @@ func newNodeChoice(s *situation.Situation, form string, offer func(node string) 
 			continue
 		case name == s.Node:
 		case !s.Seen[name].Answers:
-			o.Mark = words.Mark{Tone: "bad", Icon: "bad", Word: "offline"}
+			o.Mark = words.Mark{Tone: words.Bad, Icon: "bad", Word: "offline"}
 		case s.State.Nodes[name].Protocol < protocolForward:
-			o.Mark = words.Mark{Tone: "warn", Icon: "warn", Word: "older version"}
+			o.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "older version"}
 		}
 		o.Selected = o.Selected && o.Cannot == ""
 		choice.Nodes = append(choice.Nodes, o)

@@ -58,7 +58,7 @@ func resultsPage(c *call) error {
 		case forward.Waiting:
 			a, err := c.m.Approvals.Get(c.actor, r.Next)
 			if err != nil {
-				row.Mark, row.Lines = words.Mark{Tone: "mute", Icon: "unknown", Word: "Request not found"}, []string{words.Sentence(err.Error())}
+				row.Mark, row.Lines = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Request not found"}, []string{words.Sentence(err.Error())}
 				break
 			}
 			open := row.follow(a)
@@ -91,7 +91,7 @@ func (row *resultRow) follow(a approvals.View) (open bool) {
 	case a.State == cluster.ApprovalWaiting && a.Stalled == "":
 		return true
 	case a.State == cluster.ApprovalUsed: // when the action begins, so it may still have failed
-		row.Mark, row.Lines = words.Mark{Tone: "mute", Icon: "info", Word: "Approved and run"}, []string{"The audit log shows the outcome."}
+		row.Mark, row.Lines = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approved and run"}, []string{"The audit log shows the outcome."}
 	default:
 		row.Mark, row.Lines = approvalMark(a), []string{words.Sentence(cmp.Or(a.Stalled, "nothing was done there"))}
 	}
@@ -114,26 +114,26 @@ func newResultRow(s *situation.Situation, r forward.Result, page string) resultR
 	say := func(text string) { row.Lines = append(slices.Clip(row.Lines), text) }
 	switch r.Outcome {
 	case forward.Done:
-		row.Mark, row.Link = words.Mark{Tone: "ok", Icon: "ok", Word: "Done"}, crumb{}
+		row.Mark, row.Link = words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}, crumb{}
 	case forward.Unchanged:
-		row.Mark, row.Link = words.Mark{Tone: "mute", Icon: "info", Word: "No change needed"}, crumb{}
+		row.Mark, row.Link = words.Mark{Tone: words.Mute, Icon: "info", Word: "No change needed"}, crumb{}
 	case forward.Waiting:
-		row.Mark, row.Link = words.Mark{Tone: "warn", Icon: "wait", Word: "Waiting for approval"}, crumb{"Show request", paths.Approval(r.Next)}
+		row.Mark, row.Link = words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting for approval"}, crumb{"Show request", paths.Approval(r.Next)}
 	case forward.Refused:
-		row.Mark = words.Mark{Tone: "bad", Icon: "none", Word: "Refused"}
+		row.Mark = words.Mark{Tone: words.Bad, Icon: "none", Word: "Refused"}
 	case forward.Failed:
-		row.Mark = words.Mark{Tone: "bad", Icon: "bad", Word: "Failed"}
+		row.Mark = words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
 	case forward.Offline:
-		row.Mark = words.Mark{Tone: "warn", Icon: "warn", Word: "Offline"}
+		row.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "Offline"}
 		say("Node " + r.Node + " does not answer " + s.Node + ", so nothing was done there.")
 	case forward.Older:
-		row.Mark = words.Mark{Tone: "warn", Icon: "warn", Word: "Older version"}
+		row.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "Older version"}
 		say("Node " + r.Node + " runs an older version that cannot be used through another node, so nothing was done there.")
 	case forward.Skipped:
-		row.Mark, row.Link = words.Mark{Tone: "mute", Icon: "info", Word: "Not tried"}, crumb{}
+		row.Mark, row.Link = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}, crumb{}
 		say("Another token has refused the code, or may have, so it was not tried here.")
 	case forward.Unknown:
-		row.Mark, row.Link = words.Mark{Tone: "warn", Icon: "alert", Word: "Outcome unknown"}, crumb{"Open audit log", "/audit"}
+		row.Mark, row.Link = words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outcome unknown"}, crumb{"Open audit log", "/audit"}
 		say("It is not known whether " + r.Node + " has carried out the action. Check before you repeat it.")
 	}
 	return row

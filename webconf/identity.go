@@ -240,11 +240,11 @@ func (c *call) request(name string, r *x509.CertificateRequest) error {
 func trustMark(c trustCell) words.Mark {
 	switch {
 	case c.Self:
-		return words.Mark{Tone: "mute", Icon: "minus", Word: "Itself"}
+		return words.Mark{Tone: words.Mute, Icon: "minus", Word: "Itself"}
 	case c.Holds():
-		return words.Mark{Tone: "ok", Icon: "check", Word: "Trusts"}
+		return words.Mark{Tone: words.OK, Icon: "check", Word: "Trusts"}
 	case !c.Edge.Removed.IsZero():
-		return words.Mark{Tone: "warn", Icon: "missing", Word: "Removed"}
+		return words.Mark{Tone: words.Warn, Icon: "missing", Word: "Removed"}
 	}
-	return words.Mark{Tone: "warn", Icon: "none", Word: "No trust"}
+	return words.Mark{Tone: words.Warn, Icon: "none", Word: "No trust"}
 }

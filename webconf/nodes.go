@@ -48,7 +48,7 @@ type nodeRow struct {
 }
 
 // Troubled reports whether the node is online and not known to be healthy.
-func (r nodeRow) Troubled() bool { return r.Seen.Answers && r.Health.Tone != "ok" }
+func (r nodeRow) Troubled() bool { return r.Seen.Answers && r.Health.Tone != words.OK }
 
 // Votes reports whether the node has a vote.
 func (r nodeRow) Votes() bool { return r.Role == "Leader" || r.Role == "Voter" }

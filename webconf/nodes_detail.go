@@ -43,7 +43,7 @@ func (a nodeApp) Restartable() bool { return a.App.Restart.Kind != cluster.Resta
 // Uptime returns how long the daemon has been running.
 func (v nodeView) Uptime() string { return words.Span(v.Seen.Last.Sub(v.Started)) }
 
-var unknownMark = words.Mark{Tone: "mute", Icon: "unknown", Word: "Not known"}
+var unknownMark = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not known"}
 
 func (c *call) member() (cluster.Node, error) {
 	n, ok := c.m.State().Nodes[c.Param("node")]
@@ -78,14 +78,14 @@ func newNodeView(s *situation.Situation, name string, report hsms.Report, curren
 		v.Started = v.Seen.Last.Add(-uptime)
 	}
 	for _, h := range report.HSMs {
-		m := nodeModule{h, words.Mark{Tone: "ok", Icon: "ok", Word: "Running"}}
+		m := nodeModule{h, words.Mark{Tone: words.OK, Icon: "ok", Word: "Running"}}
 		switch {
 		case !v.Seen.Answers || !current:
 			m.Mark, m.Problem = unknownMark, ""
 		case h.Disabled:
-			m.Mark = words.Mark{Tone: "mute", Icon: "none", Word: "Disabled"}
+			m.Mark = words.Mark{Tone: words.Mute, Icon: "none", Word: "Disabled"}
 		case !h.Up || slices.Contains(v.Seen.Health.Modules, h.Module): // which is more recent than the report
-			m.Mark = words.Mark{Tone: "bad", Icon: "bad", Word: "Not running"}
+			m.Mark = words.Mark{Tone: words.Bad, Icon: "bad", Word: "Not running"}
 		}
 		v.Modules = append(v.Modules, m)
 	}

@@ -47,15 +47,15 @@ func (r personRow) Ways() string {
 func (r personRow) Mark() words.Mark {
 	switch {
 	case r.Disabled:
-		return words.Mark{Tone: "mute", Icon: "none", Word: "Disabled"}
+		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Disabled"}
 	case len(r.LockedOn) > 0:
-		return words.Mark{Tone: "warn", Icon: "wait", Word: "Locked on " + words.And(r.LockedOn)}
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Locked on " + words.And(r.LockedOn)}
 	case r.MustChange:
-		return words.Mark{Tone: "warn", Icon: "wait", Word: "Temporary password"}
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Temporary password"}
 	case len(r.Roles) == 0:
-		return words.Mark{Tone: "warn", Icon: "warn", Word: "No role"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "No role"}
 	}
-	return words.Mark{Tone: "ok", Icon: "ok", Word: "Enabled"}
+	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Enabled"}
 }
 
 var peopleColumns = []listing.Column[personRow]{
@@ -314,7 +314,7 @@ func newRolesView() rolesView {
 		}
 		for _, role := range v.Roles {
 			has := words.AbilityMark(r.Everyone || slices.Contains(r.Roles, role))
-			if has.Tone == "ok" && r.PerSlot && (role == cluster.CryptoOfficer || role == cluster.CryptoUser) {
+			if has.Tone == words.OK && r.PerSlot && (role == cluster.CryptoOfficer || role == cluster.CryptoUser) {
 				has.Word = "Yes, in their slots"
 			}
 			row.Has = append(row.Has, has)

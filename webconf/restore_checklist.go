@@ -66,15 +66,15 @@ func newChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 func itemMark(item checklist.Item) words.Mark {
 	switch {
 	case item.State == checklist.Done:
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "Done"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
 	case item.State == checklist.Dismissed && item.Name == cluster.ItemOwner:
-		return words.Mark{Tone: "mute", Icon: "ok", Word: "Confirmed"}
+		return words.Mark{Tone: words.Mute, Icon: "ok", Word: "Confirmed"}
 	case item.State == checklist.Dismissed:
-		return words.Mark{Tone: "mute", Icon: "minus", Word: "Dismissed"}
+		return words.Mark{Tone: words.Mute, Icon: "minus", Word: "Dismissed"}
 	case item.Needs(checklist.Wait):
-		return words.Mark{Tone: "mute", Icon: "wait", Word: "Waiting"}
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting"}
 	}
-	return words.Mark{Tone: "warn", Icon: "warn", Word: "Open"}
+	return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Open"}
 }
 
 // taskLink returns the page of a task, where each task of an item has its own.

@@ -73,10 +73,10 @@ var clientStateWords = map[signing.ClientState]string{
 
 // Mark shows whether the client may use keys. It does not consider whether its slot is active.
 func (v clientView) Mark() words.Mark {
-	warn := func(word string) words.Mark { return words.Mark{Tone: "warn", Icon: "warn", Word: word} }
+	warn := func(word string) words.Mark { return words.Mark{Tone: words.Warn, Icon: "warn", Word: word} }
 	switch {
 	case v.State == signing.AwaitsEnrollment:
-		return words.Mark{Tone: "mute", Icon: "wait", Word: "Waiting for enrollment"}
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting for enrollment"}
 	case clientStateWords[v.State] != "":
 		return warn(clientStateWords[v.State])
 	case len(v.Warnings) > 0:
@@ -84,9 +84,9 @@ func (v clientView) Mark() words.Mark {
 	case len(v.Blocked) > 0:
 		return warn("Cannot use a right")
 	case v.PKCS11:
-		return words.Mark{Tone: "ok", Icon: "ok", Word: "In contact"}
+		return words.Mark{Tone: words.OK, Icon: "ok", Word: "In contact"}
 	}
-	return words.Mark{Tone: "ok", Icon: "ok", Word: "Valid"}
+	return words.Mark{Tone: words.OK, Icon: "ok", Word: "Valid"}
 }
 
 // Advice says what to do about the state of a PKCS#11 client.

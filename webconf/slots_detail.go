@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access/explain"
 	"github.com/keyferry/keyferry/internal/console/listing"
 	"github.com/keyferry/keyferry/internal/status/situation"
+	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/internal/web/httperr"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/issuing"
@@ -106,7 +107,7 @@ func (n slotNode) rank() int {
 	switch {
 	case n.Token == nil:
 		return 1
-	case n.Token.Mark().Tone == "ok":
+	case n.Token.Mark().Tone == words.OK:
 		return 2
 	}
 	return 0

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
 	"github.com/keyferry/keyferry/internal/daemon/config"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"golang.org/x/mod/semver"
@@ -121,7 +122,7 @@ func (f restartFacts) objections() []string {
 		object(`A job is running: see "keyferry jobs".`)
 	}
 	for _, p := range f.status.Problems {
-		if p.Severity == "bad" {
+		if p.Severity == situation.Bad {
 			object("There is a problem: %s", p.Text)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
+	"github.com/keyferry/keyferry/internal/status/situation"
 	"github.com/keyferry/keyferry/internal/status/words"
 	"github.com/keyferry/keyferry/node/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -130,6 +131,6 @@ func memberTable(s api.Status, row func(...any)) {
 	}
 	row("Keys", fmt.Sprintf("%d, of which %d on every node", s.Keys.Keys, s.Keys.Everywhere)+unknown)
 	for _, p := range s.Problems {
-		row(cmp.Or(map[string]string{"bad": "Problem", "warn": "Warning"}[p.Severity], "Note"), p.Text+" "+p.Remedy)
+		row(cmp.Or(map[string]string{situation.Bad: "Problem", situation.Warn: "Warning"}[p.Severity], "Note"), p.Text+" "+p.Remedy)
 	}
 }

@@ -76,9 +76,9 @@ func (c Certified) urgency() int64 {
 func ExpiryMark(b *issuing.Brief, now time.Time) words.Mark {
 	switch {
 	case now.After(b.Ends):
-		return words.Mark{Tone: "bad", Icon: "bad", Word: "Expired"}
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Expired"}
 	case now.After(b.Due):
-		return words.Mark{Tone: "warn", Icon: "warn", Word: "Expires soon"}
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Expires soon"}
 	}
 	return words.Mark{}
 }

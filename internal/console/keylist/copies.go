@@ -19,7 +19,7 @@ type Copies struct {
 
 // The tones of Copies, the worst first, and their icons.
 var (
-	tones = []string{"bad", "warn", "mute", "ok"}
+	tones = []string{words.Bad, words.Warn, words.Mute, words.OK}
 	icons = []string{"missing", "warn", "unknown", "check"}
 )
 
@@ -27,13 +27,13 @@ var (
 func copiesTone(k *coverage.KeyCoverage) string {
 	switch accepted := k.Accepted != nil; {
 	case k.Incomplete(), k.Lacks() && !accepted:
-		return "bad"
+		return words.Bad
 	case k.Single() && !accepted, k.Differ, k.Deletion != nil:
-		return "warn"
+		return words.Warn
 	case !k.Complete(), k.Single(), len(k.Holders) == 1:
-		return "mute"
+		return words.Mute
 	}
-	return "ok"
+	return words.OK
 }
 
 // PresenceMark returns the state of a key on a node.
@@ -41,11 +41,11 @@ func PresenceMark(s *situation.Situation, k *coverage.KeyCoverage, node string) 
 	_, seated := s.State.Slots[k.Slot].Seats[node]
 	switch p := k.Nodes[node]; {
 	case k.Accepted != nil && p.Gap():
-		return words.Mark{Tone: "mute", Icon: "none", Word: "Accepted"}
+		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Accepted"}
 	case p == coverage.SlotDown && !seated:
-		return words.Mark{Tone: "mute", Icon: "none", Word: "No slot"}
+		return words.Mark{Tone: words.Mute, Icon: "none", Word: "No slot"}
 	case p == coverage.Unknown && !s.Seen[node].Answers:
-		return words.Mark{Tone: "mute", Icon: "unknown", Word: "Offline"}
+		return words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Offline"}
 	default:
 		return words.PresenceMark(p)
 	}
@@ -79,7 +79,7 @@ func CopiesOf(s *situation.Situation, k *coverage.KeyCoverage) Copies {
 	if present == 0 && !k.Incomplete() { // such as a root key whose slot is closed everywhere
 		c.Mark.Word = fmt.Sprintf("Last seen on %d of %d", len(k.Holders), wanted)
 	}
-	if tone == "mute" && present == wanted { // no copy is unconfirmed
+	if tone == words.Mute && present == wanted { // no copy is unconfirmed
 		c.Mark.Icon = "info"
 	}
 	for _, state := range states {

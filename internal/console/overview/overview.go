@@ -15,10 +15,10 @@ import (
 
 // Tones, the worst first.
 const (
-	bad  = situation.Bad
-	warn = situation.Warn
-	mute = "mute" // unknown, or not applicable
-	ok   = "ok"
+	bad  = words.Bad
+	warn = words.Warn
+	mute = words.Mute // unknown, or not applicable
+	ok   = words.OK
 )
 
 func badness(tone string) int { return slices.Index([]string{ok, mute, warn, bad}, tone) }
