@@ -16,7 +16,7 @@ var (
 	OpLogin  = Op[None, None]{"login"}       // checks the proof
 )
 
-// A Proof shows that a program has the client's PIN.
+// A Proof proves that a program knows the client's PIN.
 type Proof []byte
 
 // NewProof derives the proof from a PIN and a secret of the agent. The PIN stays on the client's machine, and what nodes store
@@ -27,20 +27,20 @@ func NewProof(secret, pin []byte) Proof {
 	return mac.Sum(nil)
 }
 
-// Hash returns what nodes store of a proof.
+// Hash returns the form of the proof that nodes store.
 func (p Proof) Hash() string {
 	sum := sha256.Sum256(p)
 	return hex.EncodeToString(sum[:])
 }
 
-// Enroll uses a one-time code. The proof of the request becomes that of the client. It can be repeated with the same certificate.
+// Enroll redeems a one-time code, and registers the request's proof for the client. It can be repeated with the same certificate.
 type Enroll struct {
 	Secret  []byte `cbor:"1,keyasint"` // see EnrollmentCode
-	Machine string `cbor:"2,keyasint"` // its host name
+	Machine string `cbor:"2,keyasint"` // host name
 }
 
-// Renew registers the next certificate. The one of the connection stays valid until the next renewal, so that a lost reply or a
-// node that is behind does not lock the client out.
+// Renew registers the next certificate. The connection's certificate stays valid until the next renewal, so that a lost reply
+// or a node that is behind does not lock the client out.
 type Renew struct {
 	Certificate []byte `cbor:"1,keyasint"` // self-signed, in DER
 }
@@ -48,7 +48,7 @@ type Renew struct {
 // CertificateLife is the longest validity of a client's certificate.
 const CertificateLife = 90 * 24 * time.Hour
 
-// A Right is something that a client may do.
+// A Right is a permission of a client.
 type Right string
 
 // The rights.
@@ -62,7 +62,7 @@ const (
 	RightDelete       Right = "delete"        // destroy private keys
 )
 
-// A Welcome is what a node knows of a client and its cluster.
+// A Welcome describes a client and its cluster, as one node knows them.
 type Welcome struct {
 	Client  string    `cbor:"1,keyasint"`
 	Cluster string    `cbor:"2,keyasint"`
@@ -72,7 +72,7 @@ type Welcome struct {
 	Nodes   []Node    `cbor:"6,keyasint"`
 	Index   uint64    `cbor:"7,keyasint"` // of the replicated state
 	Current bool      `cbor:"8,keyasint"` // the node is in contact with a majority
-	Node    string    `cbor:"9,keyasint"` // that answers
+	Node    string    `cbor:"9,keyasint"` // the responding node
 
 	// Problem says why this node cannot use the slot now. It is empty if it can.
 	Problem string `cbor:"10,keyasint,omitempty"`

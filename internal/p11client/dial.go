@@ -17,11 +17,12 @@ import (
 	"time"
 )
 
-// Reasons why an address leads to no node of the client.
+// Errors of Dial for an address that does not lead to a node of the client's cluster.
 var (
-	ErrNoProtocol = errors.New("it does not serve PKCS#11 clients: it runs an older version of Keyferry, belongs to no cluster, or is behind a proxy that ends TLS")
-	ErrOtherNode  = errors.New("it has another identity than the node that this client knows")
-	ErrClock      = errors.New("check the clocks of both machines")
+	ErrNoProtocol = errors.New("it does not serve PKCS#11 clients: " +
+		"it runs an older version of Keyferry, belongs to no cluster, or is behind a proxy that ends TLS")
+	ErrOtherNode = errors.New("it has another identity than the node that this client knows")
+	ErrClock     = errors.New("check the clocks of both machines")
 )
 
 // Dial connects to a node with the client's certificate.

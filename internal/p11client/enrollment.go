@@ -10,7 +10,7 @@ import (
 	"unicode"
 )
 
-// An EnrollmentCode lets one machine become a client. It also tells that machine which node to ask, and how to recognize it.
+// An EnrollmentCode lets one machine enroll as a client. It includes the address and the key of the node to contact.
 type EnrollmentCode struct {
 	Secret  [16]byte
 	Key     [sha256.Size]byte // of the node: see Node.Keys
@@ -24,14 +24,14 @@ const (
 
 var codeEncoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// Text returns the code as people copy it.
+// Text encodes the code for users to copy.
 func (c EnrollmentCode) Text() string {
 	b := bytes.Join([][]byte{c.Secret[:], c.Key[:], []byte(c.Address)}, nil)
 	sum := sha256.Sum256(b)
 	return codePrefix + codeEncoding.EncodeToString(append(b, sum[:codeCheck]...))
 }
 
-// Node returns the node to ask. Its name is not known yet.
+// Node returns the node to contact. Its name is not known yet.
 func (c EnrollmentCode) Node() Node {
 	return Node{Name: c.Address, Address: c.Address, Keys: []string{hex.EncodeToString(c.Key[:])}}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A Code is the kind of a failure. Where the signing API has the same kind, it has the same code.
+// A Code classifies a failure. Failures that the signing API also has use the same code.
 type Code string
 
 // Refusals. Another node would decide the same.
@@ -51,7 +51,7 @@ func (c Code) Local() bool {
 type Error struct {
 	Code    Code          `cbor:"1,keyasint"`
 	Message string        `cbor:"2,keyasint"`
-	Retry   time.Duration `cbor:"3,keyasint,omitempty"` // when to ask this node again
+	Retry   time.Duration `cbor:"3,keyasint,omitempty"` // how long to wait before retrying on this node
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -61,7 +61,7 @@ func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// CodeOf returns the code of an error: empty for nil, and Unavailable for one that no node has sent.
+// CodeOf returns the code of an error: empty for nil, and Unavailable for an error that did not come from a node.
 func CodeOf(err error) Code {
 	if err == nil {
 		return ""

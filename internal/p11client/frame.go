@@ -54,7 +54,7 @@ func read(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err err
 	return resume(r, b, limit)
 }
 
-// resume is read for a frame whose beginning may be in b already.
+// resume is like read, but b may already hold the beginning of the frame.
 func resume(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err error) {
 	const length = 4
 	if _, err := io.CopyN(b, r, int64(max(length-b.Len(), 0))); err != nil {
@@ -71,7 +71,7 @@ func resume(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err e
 	return h, body, err
 }
 
-// wipe clears a buffer, which may hold a proof or decrypted data, and gives up a large one.
+// wipe clears a buffer, which may hold a proof or decrypted data, and releases it if it is large.
 func wipe(b *bytes.Buffer) {
 	clear(b.Bytes())
 	b.Reset()

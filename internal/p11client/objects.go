@@ -20,16 +20,16 @@ const (
 	Certificate
 )
 
-// Usage is what a key may be used for. No key of a client wraps, unwraps or derives.
+// Usage is a set of permitted key operations. A client's keys never wrap, unwrap or derive.
 type Usage uint8
 
-// The single usages.
+// The usage flags.
 const (
 	UseSign    Usage = 1 << iota // for a public key: verify
 	UseDecrypt                   // for a public key: encrypt
 )
 
-// An Object is all that a client learns of a key or certificate.
+// An Object is a key or certificate as a client sees it.
 type Object struct {
 	Class Class `cbor:"1,keyasint"`
 
@@ -52,14 +52,14 @@ type List struct {
 	Known string `cbor:"1,keyasint,omitempty"` // the Version of an earlier listing
 }
 
-// A Listing is what one node has.
+// A Listing holds the objects of one node.
 type Listing struct {
 	Version string   `cbor:"1,keyasint"`           // changes with the objects
 	Objects []Object `cbor:"2,keyasint,omitempty"` // left out if Version is List.Known
 	Index   uint64   `cbor:"3,keyasint"`           // of the replicated state
 
-	// Complete means that the node has verified that it has all changes that any client was told of. Only then is an object that it
-	// does not list gone.
+	// Complete means that the node has verified that it has every change that was confirmed to any client. Only then can an
+	// unlisted object be considered deleted.
 	Complete bool `cbor:"4,keyasint,omitempty"`
 }
 
@@ -109,12 +109,12 @@ type Destroy struct {
 	Class   Class     `cbor:"2,keyasint"`
 	Ref     string    `cbor:"3,keyasint"`
 
-	// Temporary means the session object. A key that was kept has the same Ref, and stays.
+	// Temporary selects the session object. A key that was made permanent has the same Ref, and is not destroyed.
 	Temporary bool `cbor:"4,keyasint,omitempty"`
 }
 
 // Changed is the result of a change.
 type Changed struct {
-	Objects []Object `cbor:"1,keyasint,omitempty"` // that were created or renamed; a private key comes before its public key
+	Objects []Object `cbor:"1,keyasint,omitempty"` // the created or renamed objects; a private key comes before its public key
 	Index   uint64   `cbor:"2,keyasint"`           // a complete listing with this index or a later one has the change
 }

@@ -12,7 +12,7 @@ import (
 // An Op is an operation with its request and reply.
 type Op[Request, Reply any] struct{ Name string }
 
-// None is the request or reply of an operation that has none.
+// None is an empty request or reply.
 type None struct{}
 
 // A Conn is an agent's connection to a node. It is not safe for concurrent use.
@@ -58,14 +58,14 @@ func (op Op[Request, Reply]) Receive(c *Conn) (reply Reply, err error) {
 	return reply, decoding.Unmarshal(body, &reply)
 }
 
-// A Caller is who has sent a request. Only the handler decides whether that is a client.
+// A Caller identifies the sender of a request. The handler must check whether it is a client.
 type Caller struct {
 	Certificate []byte // in DER; the handshake has proved its key
 	Proof       Proof
 	Address     string // for the audit log
 }
 
-// A Mux has the handlers of a node. Its zero value has none.
+// A Mux dispatches requests to the handlers of a node. The zero value is ready to use.
 type Mux struct {
 	handlers map[string]handler
 }
@@ -90,10 +90,10 @@ func (op Op[Request, Reply]) Handle(m *Mux, f func(context.Context, Caller, Requ
 	}
 }
 
-// Idle is how long a node keeps a connection without a request.
+// Idle is the time after which a node closes a connection without requests.
 const Idle = 2 * time.Minute
 
-// Serve answers the requests on a connection until it ends. The certificate is that of the handshake.
+// Serve answers the requests on a connection until it ends. certificate is the peer's certificate from the handshake.
 func (m *Mux) Serve(ctx context.Context, conn net.Conn, certificate []byte) error {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	caller := Caller{Certificate: certificate, Address: conn.RemoteAddr().String()}

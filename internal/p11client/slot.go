@@ -4,16 +4,16 @@ import "context"
 
 // A Slot is the client's slot as the agent sees it, whichever nodes answer. Errors have a Code.
 type Slot interface {
-	// Welcome returns what is known of the client, without asking a node.
+	// Welcome returns the cached description of the client, without asking a node.
 	Welcome() Welcome
 
 	// Login checks a PIN, and returns the proof for other calls.
 	Login(ctx context.Context, pin []byte) (Proof, error)
-	// Check refuses a proof that is not that of the client.
+	// Check returns an error unless p is the client's proof.
 	Check(ctx context.Context, p Proof) error
 
-	// Objects returns the permanent objects, with all changes that any client was told of. The list is shared, and is the same
-	// one for as long as nothing changes.
+	// Objects returns the permanent objects, including every change that was confirmed to any client. The result is shared, and
+	// the pointer stays the same until something changes.
 	Objects(ctx context.Context) (*Objects, error)
 	// Known returns the last result of Objects with the changes made since, without asking a node. It is nil before the first.
 	Known() *Objects
@@ -30,5 +30,5 @@ type Slot interface {
 	Destroy(ctx context.Context, p Proof, r Destroy) error
 }
 
-// Objects is one state of a slot. It never changes.
+// Objects is an immutable snapshot of a slot.
 type Objects struct{ All []Object }

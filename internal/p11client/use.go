@@ -11,16 +11,16 @@ var (
 
 // Limits, in bytes.
 const (
-	MaxMessage = 32 << 10 // that is signed without hashing it first
+	MaxMessage = 32 << 10 // of a message that is signed without hashing it first
 	MaxRandom  = 32 << 10
 )
 
-// A Scheme is a way to sign or decrypt.
+// A Scheme is a signature or encryption scheme.
 type Scheme string
 
-// The schemes, with what Sign.Data is for each.
+// The schemes, each with the content of Sign.Data.
 const (
-	RSAPKCS1 Scheme = "rsa-pkcs1" // what gets padded: usually a DigestInfo
+	RSAPKCS1 Scheme = "rsa-pkcs1" // the data to pad, usually a DigestInfo
 	RSAPSS   Scheme = "rsa-pss"   // a digest
 	RSAOAEP  Scheme = "rsa-oaep"  // only for decryption
 	ECDSA    Scheme = "ecdsa"     // a digest of any length; the signature is r and s, as in PKCS#11

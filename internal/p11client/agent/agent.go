@@ -18,21 +18,21 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client/failover"
 )
 
-// Where the package keeps things.
+// Default paths of the agent.
 const (
 	DefaultDir    = "/var/lib/keyferry-client"
 	DefaultSocket = "/run/keyferry-client/agent.sock"
 )
 
 const (
-	lookEvery = time.Second                       // for a new enrollment
+	lookEvery = time.Second                       // between checks for a new enrollment
 	drainFor  = failover.Patience + 5*time.Second // for calls in flight
 )
 
 // A Handler answers one connection of the module until it ends.
 type Handler func(context.Context, net.Conn) error
 
-// Config says how an agent runs.
+// Config configures an agent.
 type Config struct {
 	Dir, Socket string
 	Allowed     Allowed
@@ -53,10 +53,10 @@ type agent struct {
 	mu      sync.Mutex
 	service *service
 	file    fs.FileInfo // of the enrollment, when it was last read
-	damaged error       // why it could not be read
+	damaged error       // the error of that read
 }
 
-// A service is what the agent offers with one enrollment, or without any.
+// A service serves programs with one enrollment, or without any.
 type service struct {
 	*client
 	secret  []byte // nil if not enrolled
@@ -103,7 +103,7 @@ func (a *agent) look() {
 	a.lookLocked()
 }
 
-// lookLocked starts a new service if the enrollment has been created, replaced or removed.
+// lookLocked starts a new service if the enrollment was created, replaced or removed. The caller holds a.mu.
 func (a *agent) lookLocked() {
 	dir := store(a.Dir)
 	file, err := os.Stat(dir.path(enrollmentFile))
@@ -124,7 +124,7 @@ func (a *agent) lookLocked() {
 	a.damaged = err
 	if a.service != nil {
 		if err != nil || bytes.Equal(a.service.secret, e.Secret) {
-			return // what is in memory still works
+			return // the enrollment in memory still works
 		}
 		a.service.retire()
 	}
@@ -187,7 +187,7 @@ func (a *agent) accept(ln net.Listener, serve func(context.Context, *service, *n
 			defer s.calls.Done()
 			defer a.open.leave(who.user)
 			defer conn.Close()
-			// What has been sent is still read and answered. The module's next call fails to be sent, so it connects again.
+			// Requests that were already sent are still answered. The module's next write fails, so it reconnects.
 			defer context.AfterFunc(s.open, func() { conn.CloseRead() })()
 			defer context.AfterFunc(s.life, func() { conn.Close() })()
 			serve(failover.WithUser(s.life, who.user), s, conn, who)

@@ -19,8 +19,8 @@ const (
 	maxPerUser     = 2048
 )
 
-// Allowed says who may use an agent. If it is empty, all users may: they can then list the public objects, and need the PIN for
-// everything else. Root and the agent's own user always may, since they can read its credentials.
+// Allowed lists the users and groups that may use an agent. If it is empty, all users may: they can then list the public objects,
+// and need the PIN for everything else. Root and the agent's own user always may, since they can read its credentials.
 type Allowed struct{ Users, Groups []uint32 }
 
 // ParseAllowed reads the names or numbers of users and groups.
@@ -60,7 +60,7 @@ func numbers(what string, names []string, lookup func(string) (string, error)) (
 	return ids, nil
 }
 
-// A caller is the process at the other end of a connection, as it was when it connected.
+// A caller holds the credentials that the peer process had when it connected.
 type caller struct {
 	user   uint32
 	groups []uint32
@@ -87,15 +87,16 @@ func callerOf(conn *net.UnixConn) (c caller, err error) {
 	return c, err
 }
 
-// peerGroups returns the supplementary groups of a socket's peer, or none if the kernel does not tell. Package unix has no function
-// for an option of variable size.
+// peerGroups returns the supplementary groups of a socket's peer, or nil if the kernel does not report them. Package unix has no
+// function for an option of variable size.
 func peerGroups(fd uintptr) []uint32 {
 	for size := uint32(256); ; {
 		groups := make([]uint32, size/4+1)
-		_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, fd, unix.SOL_SOCKET, unix.SO_PEERGROUPS, uintptr(unsafe.Pointer(&groups[0])), uintptr(unsafe.Pointer(&size)), 0)
+		_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, fd, unix.SOL_SOCKET, unix.SO_PEERGROUPS,
+			uintptr(unsafe.Pointer(&groups[0])), uintptr(unsafe.Pointer(&size)), 0)
 		if errno == 0 {
 			return groups[:size/4]
-		} else if errno != unix.ERANGE { // which sets size
+		} else if errno != unix.ERANGE { // ERANGE also sets size
 			return nil
 		}
 	}

@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// indexHolds is how long a lower index is ignored after a node has confirmed the known one. After that, the cluster has been
-	// restored and counts from the start: a node in contact with a majority is not behind for so long.
+	// indexHolds limits how long a lower index is ignored after a node confirmed the known one. Later, a lower index means that
+	// the cluster was restored and counts from the start, because a node in contact with a majority is not behind for that long.
 	indexHolds = time.Minute
 
-	renewEvery = time.Hour // how often the age of the certificate is checked
+	renewEvery = time.Hour // between checks of the certificate's age
 	renewRetry = time.Minute
 )
 
-// A client is one enrollment at work. It keeps the enrollment up to date.
+// A client uses one enrollment and keeps it up to date.
 type client struct {
 	dir       store
 	log       *slog.Logger
@@ -31,20 +31,20 @@ type client struct {
 
 	mu        sync.Mutex
 	state     enrollment
-	confirmed time.Time // when a node has last had state.Index or more
-	unsaved   error     // why state is not stored
-	unrenewed error     // why the last renewal has failed
+	confirmed time.Time // when a node last reported state.Index or higher
+	unsaved   error     // the error from storing state
+	unrenewed error     // the error of the last renewal
 }
 
 func newClient(config Config, e enrollment) *client {
 	c := &client{dir: store(config.Dir), log: config.Log, addresses: config.Addresses, state: e, confirmed: time.Now()}
-	c.mu.Lock() // heard may run at once
+	c.mu.Lock() // the callback may run immediately
 	defer c.mu.Unlock()
 	c.slot = failover.New(failover.Config{Secret: e.Secret, Log: c.log, Heard: c.heard, Dial: config.dial}, c.known())
 	return c
 }
 
-// known needs c.mu.
+// known returns the client for package failover. The caller holds c.mu.
 func (c *client) known() failover.Client {
 	addresses := map[string]string{}
 	maps.Copy(addresses, c.state.Addresses)
@@ -52,7 +52,7 @@ func (c *client) known() failover.Client {
 	return failover.Client{Welcome: c.state.welcome(), Certificate: c.state.Certificate.tls(), Previous: c.state.Previous.tls(), Addresses: addresses}
 }
 
-// heard learns of nodes and rights from a node whose state can be trusted to be the latest.
+// heard updates the nodes and rights from a node's reply, if that node's state can be trusted to be the latest.
 func (c *client) heard(w p11client.Welcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,10 +86,9 @@ func same(a, b p11client.Welcome) bool {
 		})
 }
 
-// due reports whether a third of a certificate's life has passed. The rest is how long the machine may be switched off.
+// due reports whether a third of a certificate's lifetime has passed. The machine may be switched off for the remainder.
 func due(c *x509.Certificate) bool { return time.Since(c.NotBefore) >= c.NotAfter.Sub(c.NotBefore)/3 }
 
-// keepRenewing runs until ctx ends.
 func (c *client) keepRenewing(ctx context.Context) {
 	for {
 		wait := renewEvery
@@ -120,7 +119,7 @@ func (c *client) renewIfNeeded(ctx context.Context) error {
 	if e.Next == nil && !due(e.Certificate.Leaf) && (e.Previous == nil || !c.forgotten(ctx)) {
 		return nil
 	}
-	// The next key is stored before a node hears of it, and the current one stays valid, so a crash at any point does no harm.
+	// The next key is stored before it is sent to a node, and the current one stays valid, so a crash at any point does no harm.
 	next := e.Next
 	if next == nil || due(next.Leaf) {
 		var err error
@@ -148,7 +147,7 @@ func (c *client) forgotten(ctx context.Context) bool {
 	return len(current) > 0 && !slices.ContainsFunc(current, func(n failover.NodeState) bool { return !n.Previous })
 }
 
-// change stores a change of the enrollment, and only then uses it.
+// change applies f to the enrollment, and stores the result before using it.
 func (c *client) change(f func(*enrollment)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -21,7 +21,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client/failover"
 )
 
-// expiresSoon is when the end of a client is announced.
+// expiresSoon is the remaining lifetime of a client below which the status warns.
 const expiresSoon = 30 * 24 * time.Hour
 
 const whichKeys = "A client sees only the keys and purposes (ca, ocsp, other) that a crypto officer has given it."
@@ -82,10 +82,10 @@ func (c *client) diagnose(ctx context.Context, r *Report, check Check) {
 	}
 }
 
-// shortFingerprint is how many digits "keyferry coverage" shows.
+// shortFingerprint is the number of digits that "keyferry coverage" shows.
 const shortFingerprint = 16
 
-// namedKeys returns the private keys. One without a label gets that of its certificate, as in Java and in the console.
+// namedKeys returns the private keys. A key without a label gets its certificate's label, as in Java and in the console.
 func namedKeys(all []p11client.Object) (keys []p11client.Object) {
 	aliases := map[string]string{}
 	for _, o := range all {
@@ -102,7 +102,7 @@ func namedKeys(all []p11client.Object) (keys []p11client.Object) {
 	return keys
 }
 
-// judge describes the client and its nodes.
+// judge adds the client, its nodes and their problems to the report.
 func (r *Report) judge(e enrollment, nodes []failover.NodeState, now time.Time) {
 	leaf := e.Certificate.Leaf
 	r.Client, r.Cluster, r.Token, r.Rights, r.Expires, r.CertificateExpires = e.Client, e.Cluster, e.Slot, e.Rights, e.Until, leaf.NotAfter

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Limits of a PIN, in bytes. libp11 takes no longer one.
+// Limits of a PIN, in bytes. libp11 accepts no longer PIN.
 const (
 	MinPIN = 8
 	MaxPIN = 31
@@ -40,18 +40,18 @@ type Enrollment struct {
 type Enrolled struct {
 	p11client.Welcome
 	PIN      string // if it was generated
-	Replaced string // the name of the client that this machine was before
+	Replaced string // the name of the client that this machine was enrolled as before
 }
 
-// pending is what an enrollment needs to be repeated after a crash or a lost reply.
+// pending holds the credentials needed to repeat an enrollment after a crash or a lost reply.
 type pending struct {
 	Code        string      `json:"code_sha256"`
 	Secret      []byte      `json:"secret"`
 	Certificate *credential `json:"certificate"`
-	PIN         string      `json:"pin,omitempty"` // a generated one, until it has been shown
+	PIN         string      `json:"pin,omitempty"` // a generated PIN, until it has been shown
 }
 
-// Check returns what would keep Run from working with any code, so that nobody is asked for one in vain.
+// Check returns an error if Run would fail with any code, so that the user is not asked for one in vain.
 func (o Enrollment) Check() error {
 	if o.PIN != "" && (len(o.PIN) < MinPIN || len(o.PIN) > MaxPIN) {
 		return fmt.Errorf("the PIN has %d bytes, and needs %d to %d", len(o.PIN), MinPIN, MaxPIN)
@@ -75,7 +75,7 @@ func (o Enrollment) Check() error {
 	return err
 }
 
-// replaces returns the client that the enrollment with a secret would replace, or an error if it may not.
+// replaces returns the name of the client that an enrollment with secret would replace, or an error if that is not allowed.
 func (o Enrollment) replaces(secret []byte) (string, error) {
 	old, err := store(o.Dir).enrollment()
 	switch {
@@ -148,7 +148,8 @@ func (o Enrollment) prepare(code p11client.EnrollmentCode) (pending, error) {
 	return p, nil
 }
 
-func (o Enrollment) ask(ctx context.Context, node p11client.Node, code p11client.EnrollmentCode, p pending, proof p11client.Proof) (w p11client.Welcome, err error) {
+func (o Enrollment) ask(ctx context.Context, node p11client.Node, code p11client.EnrollmentCode, p pending,
+	proof p11client.Proof) (w p11client.Welcome, err error) {
 	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
 	defer cancel()
 	if o.dial == nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/unixsock"
 )
 
-// A Check says what a status verifies in addition to what needs no PIN.
+// A Check selects the optional checks of Status, which need the PIN.
 type Check struct {
 	PIN  []byte `json:"pin,omitempty"`
 	Sign string `json:"sign,omitempty"` // the label or fingerprint of a key for a test signature; needs the PIN
@@ -24,8 +24,8 @@ type Check struct {
 
 // A Report is the state of a client.
 type Report struct {
-	Works    bool      `json:"works"`    // a test signature was made and verified
-	Problems []Finding `json:"problems"` // what keeps programs from signing, in the order in which to fix it
+	Works    bool      `json:"works"`    // a test signature was created and verified
+	Problems []Finding `json:"problems"` // problems that keep programs from signing, in the order in which to fix them
 	Warnings []Finding `json:"warnings"`
 
 	Client             string            `json:"client,omitempty"`
@@ -41,7 +41,7 @@ type Report struct {
 	Failures    []failover.Failure `json:"failures,omitempty"`
 }
 
-// A Finding is something that is wrong, with the way out.
+// A Finding describes a problem and its remedy.
 type Finding struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
@@ -57,7 +57,7 @@ type NodeReport struct {
 
 // The states of a node.
 const (
-	NodeReady       = "ready" // it says that it can use the slot
+	NodeReady       = "ready" // the node reports that it can use the slot
 	NodeUnreachable = "unreachable"
 	NodeRefuses     = "refuses"
 	NodeUnavailable = "unavailable"
@@ -97,7 +97,8 @@ func Status(ctx context.Context, dir, socket string, check Check) Report {
 	case errors.Is(err, fs.ErrPermission):
 		r.problem("not_allowed", "This user may not open %s. Check the permissions of that socket and of its directories.", socket)
 	case socket == DefaultSocket:
-		r.problem("no_agent", `The agent is not running (%s: %v). Run "sudo systemctl restart keyferry-client", and see "journalctl -u keyferry-client".`, socket, failover.Plain(err))
+		r.problem("no_agent", `The agent is not running (%s: %v). Run "sudo systemctl restart keyferry-client", and see "journalctl -u keyferry-client".`,
+			socket, failover.Plain(err))
 	default:
 		r.problem("no_agent", `The agent is not running (%s: %v). Start "keyferry-client agent" with that socket.`, socket, failover.Plain(err))
 	}
@@ -105,7 +106,7 @@ func Status(ctx context.Context, dir, socket string, check Check) Report {
 }
 
 func askAgent(ctx context.Context, socket string, check Check) (r Report, err error) {
-	module, err := unixsock.Dial(ctx, socket) // the one that programs need
+	module, err := unixsock.Dial(ctx, socket) // the socket that programs use
 	if err != nil {
 		return r, err
 	}
@@ -116,7 +117,7 @@ func askAgent(ctx context.Context, socket string, check Check) (r Report, err er
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	// systemd accepts connections without an agent, so the PIN waits for a sign of life.
+	// systemd accepts connections without an agent, so wait for the greeting before sending the PIN.
 	conn.SetDeadline(time.Now().Add(greetingTimeout))
 	if _, err := conn.Read(make([]byte, 1)); err != nil {
 		return r, err
@@ -146,7 +147,8 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 		r.notEnrolled()
 	}
 	if !a.Allowed.has(who) {
-		r.problem("not_allowed", "This user (uid %d) may not use the agent. Add it or its group to --allow-user or --allow-group in /etc/default/keyferry-client, and restart the agent.", who.user)
+		r.problem("not_allowed", "This user (uid %d) may not use the agent. Add it or its group to --allow-user or --allow-group "+
+			"in /etc/default/keyferry-client, and restart the agent.", who.user)
 	} else if s.secret != nil {
 		s.diagnose(ctx, &r, check)
 		if damaged != nil {
@@ -154,5 +156,5 @@ func (a *agent) serveStatus(ctx context.Context, s *service, conn *net.UnixConn,
 		}
 	}
 	conn.SetDeadline(time.Now().Add(greetingTimeout))
-	json.NewEncoder(conn).Encode(r) // nobody is left to tell of an error
+	json.NewEncoder(conn).Encode(r) // an error cannot be reported to the caller
 }

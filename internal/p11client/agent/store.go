@@ -21,10 +21,10 @@ import (
 // The files in an agent's directory.
 const (
 	enrollmentFile = "enrollment.json"
-	pendingFile    = "pending.json" // of an enrollment that is not finished
+	pendingFile    = "pending.json" // holds an unfinished enrollment
 )
 
-// An enrollment is all that a client stores. It is one file, so that it changes at once.
+// An enrollment is the client's stored state. It is a single file, so that updates are atomic.
 type enrollment struct {
 	Client    string            `json:"client"`
 	Cluster   string            `json:"cluster"`
@@ -61,7 +61,8 @@ func (c *credential) tls() *tls.Certificate { return (*tls.Certificate)(c) }
 
 func (c *credential) MarshalText() ([]byte, error) {
 	key, err := x509.MarshalPKCS8PrivateKey(c.PrivateKey)
-	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Certificate[0]}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), err
+	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Certificate[0]})
+	return append(certificate, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), err
 }
 
 func (c *credential) UnmarshalText(text []byte) error {
@@ -75,7 +76,7 @@ type store string
 
 func (s store) path(name string) string { return filepath.Join(string(s), name) }
 
-// lock keeps the service and the command that enrolls from writing at the same time.
+// lock keeps the service and the enroll command from writing at the same time.
 func (s store) lock() (unlock func() error, err error) {
 	dir, err := os.Open(string(s))
 	if err != nil {
@@ -88,7 +89,7 @@ func (s store) lock() (unlock func() error, err error) {
 	return dir.Close, nil
 }
 
-// load reads a file. Like save, it stays within the directory, because root runs it on what another user owns.
+// load reads a file. Like save, it cannot leave the directory, because root runs it on files that another user owns.
 func load[T any](s store, name string) (v T, err error) {
 	root, err := os.OpenRoot(string(s))
 	if err != nil {

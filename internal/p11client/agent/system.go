@@ -27,8 +27,8 @@ func Harden() error {
 // statusSocket returns the socket for "keyferry-client status" that belongs to the module's socket.
 func statusSocket(socket string) string { return socket + ".status" }
 
-// listen returns the sockets at paths. Those from systemd exist all the time, so that programs only wait during a restart. All users
-// can connect: the agent decides whom it serves.
+// listen returns listeners for paths. It prefers sockets from systemd, which stay open during a restart, so that programs only
+// wait. All users can connect: the agent does the access control.
 func listen(paths ...string) ([]net.Listener, error) {
 	passed, err := activation.Listeners()
 	if err != nil {
@@ -64,7 +64,7 @@ func listenAt(path string, passed []net.Listener) (net.Listener, error) {
 	return ln, nil
 }
 
-// notify sends a state of sd_notify(3) to systemd, if that has started the agent.
+// notify sends an sd_notify(3) state to systemd, if systemd started the agent.
 func notify(log *slog.Logger, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
 		log.Warn("systemd cannot be notified", "error", err)

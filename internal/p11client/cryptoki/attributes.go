@@ -16,7 +16,7 @@ const (
 	ckkEdwards      = 0x40
 	ckkMontgomery   = 0x41
 	ckkMLDSA        = 0x4A
-	ckaParameterSet = 0x61D // for ML-DSA it counts pubkey.MLDSATypes from 1
+	ckaParameterSet = 0x61D // for ML-DSA, an index into pubkey.MLDSATypes, starting at 1
 	ckmMLDSAGen     = 0x1C
 	ckmMLDSA        = 0x1D
 	ckmEdwardsGen   = 0x1055
@@ -54,7 +54,7 @@ func (t template) flag(typ uint64, otherwise bool) bool {
 	return otherwise
 }
 
-// number returns unavailable for an attribute that is missing or no CK_ULONG.
+// number returns unavailable for an attribute that is missing or not a CK_ULONG.
 func (t template) number(typ uint64) uint64 {
 	if v, _ := t.get(typ); len(v) == word {
 		return native.Uint64(v)
@@ -91,7 +91,7 @@ func keyType(k *pubkey.Key) uint64 {
 	return ckkMLDSA
 }
 
-// attribute returns the value of an attribute. It and the functions that it calls are the list of all that programs can read.
+// attribute returns the value of an attribute. It and the functions that it calls define everything that programs can read.
 func (o *object) attribute(typ uint64) ([]byte, bool) {
 	switch typ {
 	case pkcs11.CKA_CLASS:

@@ -18,7 +18,7 @@ func (c *call) mayChange() error {
 	return c.loggedIn()
 }
 
-// created returns the handle of a token object among those that a node has reported.
+// created replies with the handle of the token object of the given class among objects.
 func (c *call) created(objects []p11client.Object, class p11client.Class) error {
 	o, err := ofClass(objects, class)
 	if err == nil {
@@ -34,7 +34,7 @@ func ofClass(objects []p11client.Object, class p11client.Class) (p11client.Objec
 	return p11client.Object{}, refusal(pkcs11.CKR_DEVICE_ERROR, "the node did not report the new object")
 }
 
-// createdInSession has the module keep a session object.
+// createdInSession makes the module store a session object, and replies with its handle.
 func (c *call) createdInSession(o p11client.Object, handle uint64) {
 	keep(c, handle, &o)
 	c.result(ulongs(handle))
@@ -57,7 +57,7 @@ func mldsaType(t template) string {
 	return ""
 }
 
-// keyToGenerate reads what a program may choose. It ignores the other attributes, which the node decides.
+// keyToGenerate reads the attributes that a program may choose. It ignores the others, which the node sets.
 func keyToGenerate(typ uint64, public, private template) (g p11client.Generate, err error) {
 	both := slices.Concat(public, private)
 	params, hasParams := both.get(pkcs11.CKA_EC_PARAMS)
@@ -215,7 +215,7 @@ func (c *call) rename() error {
 		if err := c.mayChange(); err != nil {
 			return err
 		}
-		// The request has both names, and must not bring back one that another program has changed.
+		// The request sets both the label and the ID, and must not restore a value that another program has changed.
 		if _, err := c.current(); err != nil {
 			return err
 		}
@@ -268,7 +268,7 @@ func (c *call) copy() error {
 func (c *call) destroy() error {
 	handle := c.arguments.next().number
 	o, err := c.object(handle, pkcs11.CKR_OBJECT_HANDLE_INVALID)
-	// A private key takes its public key and its certificates with it. Programs then destroy those too, and expect success.
+	// Destroying a private key also removes its public key and certificates. Programs then destroy those too, and expect success.
 	if class := classOf(handle); handle&tokenBit != 0 && (class == p11client.PublicKey || class == p11client.Certificate) &&
 		err != nil && c.returnValue(err) == pkcs11.CKR_OBJECT_HANDLE_INVALID {
 		return c.mayChange()

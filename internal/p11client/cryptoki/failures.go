@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// A failure is a return value, with the reason for the log. Those that are part of normal use have no reason.
+// A failure is a return value with a reason for the log. Failures that are part of normal use have no reason.
 type failure struct {
 	rv     uint64
 	reason string
@@ -39,7 +39,7 @@ func (c *call) fail(err error) {
 	}
 }
 
-// returnValue translates an error. It avoids values such as CKR_DEVICE_REMOVED, after which programs give up their sessions.
+// returnValue translates an error. It avoids values such as CKR_DEVICE_REMOVED, after which programs abandon their sessions.
 func (c *call) returnValue(err error) uint64 {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f.rv
@@ -78,7 +78,7 @@ type recentFailures struct {
 	logged map[string]time.Time
 }
 
-// first reports whether a failure is to be logged: it was not in the last minute, and allow agrees.
+// first reports whether to log a failure: it was not logged in the last minute, and allow returns true.
 func (r *recentFailures) first(text string, allow func() bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

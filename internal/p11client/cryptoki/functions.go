@@ -2,7 +2,7 @@ package cryptoki
 
 import "github.com/miekg/pkcs11"
 
-// A function is a function of PKCS#11 that reaches the agent.
+// A function is a PKCS#11 function that the module forwards to the agent.
 type function struct {
 	run       func(*call) error
 	arguments string // one letter for each: f is a field, m a mechanism, t a template

@@ -12,10 +12,10 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// tokenBit is set in the handles of token objects. The module counts those of session objects from the bottom.
+// tokenBit is set in the handles of token objects. The module assigns low numbers to session objects.
 const tokenBit = 1 << 62
 
-// An object is a token object or a session object. It never changes.
+// An object is a token object or a session object. It is immutable.
 type object struct {
 	p11client.Object
 	handle uint64
@@ -31,7 +31,7 @@ func newObject(o p11client.Object, handle uint64) *object {
 
 func (o *object) onToken() bool { return o.handle&tokenBit != 0 }
 
-// handleOf returns the handle of a token object, which is the same with every agent and node. It is positive also for Java.
+// handleOf returns the handle of a token object, which is the same with every agent and node. It is positive as a Java long.
 func handleOf(o p11client.Object) uint64 {
 	sum := sha256.Sum256([]byte(o.Ref))
 	return tokenBit | binary.BigEndian.Uint64(sum[:])>>4<<2 | uint64(o.Class&3)
@@ -48,7 +48,7 @@ func sessionObject(record field) *object {
 	return newObject(o, record.number)
 }
 
-// An index finds the objects of one state of the slot.
+// An index looks up the objects of one snapshot of the slot.
 type index struct {
 	of       *p11client.Objects
 	all      []*object
@@ -100,7 +100,7 @@ func (x *index) candidates(t template) []*object {
 	return x.all
 }
 
-// current returns the objects with all changes that any client was told of.
+// current returns the objects, including every change that was confirmed to any client.
 func (c *call) current() (*index, error) {
 	objects, err := c.slot.Objects(c.ctx)
 	if err != nil {

@@ -13,15 +13,15 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// An algorithm is what a mechanism does.
+// An algorithm describes a mechanism.
 type algorithm struct {
 	flags   uint64
 	keyType uint64
 	scheme  p11client.Scheme
-	hash    crypto.Hash // that the agent applies to the input
+	hash    crypto.Hash // applied to the input by the agent
 }
 
-// A hashing is a hash function with the mechanisms that have it.
+// A hashing is a hash function with the mechanisms that use it.
 type hashing struct {
 	hash                           crypto.Hash
 	digest, mgf, pkcs1, pss, ecdsa uint64
@@ -29,7 +29,8 @@ type hashing struct {
 }
 
 var hashings = []hashing{
-	{crypto.SHA1, pkcs11.CKM_SHA_1, pkcs11.CKG_MGF1_SHA1, pkcs11.CKM_SHA1_RSA_PKCS, pkcs11.CKM_SHA1_RSA_PKCS_PSS, pkcs11.CKM_ECDSA_SHA1, []int{1, 3, 14, 3, 2, 26}},
+	{crypto.SHA1, pkcs11.CKM_SHA_1, pkcs11.CKG_MGF1_SHA1, pkcs11.CKM_SHA1_RSA_PKCS, pkcs11.CKM_SHA1_RSA_PKCS_PSS, pkcs11.CKM_ECDSA_SHA1,
+		[]int{1, 3, 14, 3, 2, 26}},
 	{crypto.SHA224, pkcs11.CKM_SHA224, pkcs11.CKG_MGF1_SHA224, pkcs11.CKM_SHA224_RSA_PKCS, pkcs11.CKM_SHA224_RSA_PKCS_PSS, pkcs11.CKM_ECDSA_SHA224, nistHash(4)},
 	{crypto.SHA256, pkcs11.CKM_SHA256, pkcs11.CKG_MGF1_SHA256, pkcs11.CKM_SHA256_RSA_PKCS, pkcs11.CKM_SHA256_RSA_PKCS_PSS, pkcs11.CKM_ECDSA_SHA256, nistHash(1)},
 	{crypto.SHA384, pkcs11.CKM_SHA384, pkcs11.CKG_MGF1_SHA384, pkcs11.CKM_SHA384_RSA_PKCS, pkcs11.CKM_SHA384_RSA_PKCS_PSS, pkcs11.CKM_ECDSA_SHA384, nistHash(2)},
@@ -46,8 +47,8 @@ func findHashing(match func(hashing) bool) hashing {
 	return hashing{}
 }
 
-// algorithms are all mechanisms of the token. The list does not depend on the nodes: one whose HSM lacks a mechanism says so when
-// it is used.
+// algorithms holds all mechanisms of the token. It does not depend on the nodes: a node whose HSM lacks a mechanism returns an
+// error when it is used.
 var algorithms = func() map[uint64]algorithm {
 	const (
 		signs    = pkcs11.CKF_HW | pkcs11.CKF_SIGN | pkcs11.CKF_VERIFY
@@ -93,7 +94,7 @@ func (c *call) mechanismInfo() error {
 	return nil
 }
 
-// algorithm returns what the mechanism does, if it has one of the flags.
+// algorithm returns the mechanism's description, or an error if it has none of the flags.
 func (m mechanism) algorithm(flags uint64) (algorithm, error) {
 	a := algorithms[m.typ]
 	if a.flags&flags == 0 {
@@ -125,7 +126,7 @@ func hashes(words []uint64) (hash, mgf crypto.Hash, err error) {
 	return hash, mgf, err
 }
 
-// readParameter sets what the parameter of a mechanism decides. The operation has its size.
+// readParameter sets the fields that depend on the mechanism's parameter. op.Size must already be set.
 func (op *operation) readParameter(m mechanism, a algorithm) (err error) {
 	invalid := func(reason string) error { return &failure{pkcs11.CKR_MECHANISM_PARAM_INVALID, reason} }
 	switch a.scheme {

@@ -22,7 +22,7 @@ var native = binary.NativeEndian
 
 const word = 8
 
-// Any user of the machine may be able to call, so what a call can cost is bounded.
+// Any user of the machine may be able to call the agent, so the cost of a call is bounded.
 const (
 	maxAttributes = 128
 	maxTemplate   = 64 << 10        // bytes of the attributes of a change
@@ -68,7 +68,7 @@ func readSize(r io.Reader) (int, error) {
 // fields is the unread part of a request.
 type fields struct {
 	rest []byte
-	bad  bool // it ended too early
+	bad  bool // the request ended too early
 }
 
 func (r *fields) next() field {
@@ -109,7 +109,7 @@ func (r *fields) mechanism() mechanism {
 type reply struct {
 	rv       uint64
 	reusable bool    // the module may use it for the same request again, until the program changes something
-	records  []field // that the module keeps; an empty one is removed
+	records  []field // for the module to store; an empty record is removed
 	results  []field
 }
 

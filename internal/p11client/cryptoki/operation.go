@@ -29,11 +29,11 @@ const (
 func (k kind) private() bool { return k == signing || k == decrypting }
 func (k kind) cipher() bool  { return k == encrypting || k == decrypting }
 
-// An operation is the record of what a session has started. Never reuse a field's number.
+// An operation is the record of a session's active operation. Never reuse a field number.
 type operation struct {
 	Kind      kind        `cbor:"1,keyasint"`
 	Mechanism uint64      `cbor:"2,keyasint"`
-	Size      int         `cbor:"3,keyasint"`           // of the result; of plain text, the limit
+	Size      int         `cbor:"3,keyasint"`           // of the result; for plain text, the upper limit
 	Key       string      `cbor:"4,keyasint,omitempty"` // the Ref of a private key
 	Public    []byte      `cbor:"5,keyasint,omitempty"` // or a public key
 	Hash      crypto.Hash `cbor:"6,keyasint,omitempty"` // this and the next three come from the parameter
@@ -41,7 +41,7 @@ type operation struct {
 	Salt      int         `cbor:"8,keyasint,omitempty"`
 	Label     []byte      `cbor:"9,keyasint,omitempty"`
 	Updated   bool        `cbor:"10,keyasint,omitempty"`
-	Input     []byte      `cbor:"11,keyasint,omitempty"` // so far, or the state of its hash
+	Input     []byte      `cbor:"11,keyasint,omitempty"` // the input so far, or the state of its hash
 }
 
 // resultSize returns the size of a key's signatures and ciphertexts.
@@ -136,7 +136,7 @@ func (op *operation) hasher() (hash.Hash, error) {
 	return h, nil
 }
 
-// add adds input. After the last, Input is what the key is applied to, or the digest.
+// add appends input. After the last part, op.Input holds the data to apply the key to, or the digest.
 func (op *operation) add(data []byte, last bool) error {
 	h, err := op.hasher()
 	if err != nil {
@@ -229,7 +229,7 @@ func (c *call) finish(op *operation) error {
 	return nil
 }
 
-// pkcs1Padding is the least that PKCS #1 v1.5 adds.
+// pkcs1Padding is the minimum padding of PKCS #1 v1.5.
 const pkcs1Padding = 11
 
 func (c *call) compute(op *operation) ([]byte, error) {
@@ -271,7 +271,7 @@ func (op *operation) checkSigned() error {
 	return nil
 }
 
-// known reports whether a hash function from a record is one of the token's.
+// known reports whether the token offers a hash function that was read from a record.
 func known(with crypto.Hash) bool {
 	return slices.ContainsFunc(hashings, func(h hashing) bool { return h.hash == with })
 }

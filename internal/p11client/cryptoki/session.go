@@ -17,7 +17,7 @@ const (
 	maxRandom   = 16 << 20
 )
 
-// padded returns text as a field of PKCS#11. It cuts between characters.
+// padded returns text as a space-padded PKCS#11 field. It truncates at a character boundary.
 func padded(text string, size int) []byte {
 	text = strings.ToValidUTF8(text[:min(len(text), size)], "")
 	return append([]byte(text), bytes.Repeat([]byte{' '}, size-len(text))...)
@@ -63,7 +63,7 @@ func (c *call) login() error {
 	return err
 }
 
-// loggedIn refuses a program that has not shown the PIN.
+// loggedIn returns an error unless the program has logged in with the PIN.
 func (c *call) loggedIn() error {
 	if len(c.proof) == 0 {
 		return refusal(pkcs11.CKR_USER_NOT_LOGGED_IN, "the program has not logged in with the client's PIN")

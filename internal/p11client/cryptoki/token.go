@@ -32,7 +32,7 @@ const (
 	changeLimit = 5 * time.Minute
 )
 
-// writeLimit is how long a program may take to read a reply that does not fit the socket's buffer.
+// writeLimit limits the time for a program to read a reply that does not fit the socket's buffer.
 const writeLimit = 10 * time.Second
 
 // A Token answers the calls of all programs on a machine.
@@ -94,7 +94,7 @@ func (t *Token) Serve(ctx context.Context, conn net.Conn) error {
 	}
 }
 
-// Refuse tells a program that it has no token, and closes the connection. If that were only closed, the module would wait for the
+// Refuse replies that the program has no token, and closes the connection. Without the reply, the module would wait for the
 // agent to restart.
 func Refuse(conn net.Conn) {
 	defer conn.Close()
@@ -112,7 +112,7 @@ func unexpected(ctx context.Context, err error) error {
 	return err
 }
 
-// wiped clears a buffer, which may hold a PIN or plain text, and gives up a large one.
+// wiped clears a buffer, which may hold a PIN or plain text. It returns the buffer for reuse, or nil if it is large.
 func wiped(b []byte) []byte {
 	clear(b)
 	if cap(b) > 64<<10 {
@@ -180,17 +180,16 @@ func (c *call) run(ctx context.Context) error {
 	return f.run(c)
 }
 
-// result adds a result, with its size.
 func (c *call) result(data []byte) { c.results = append(c.results, field{uint64(len(data)), data}) }
 
 // Labels need not be UTF-8. The options are constants, so there is no error.
 var decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid}.DecMode()
 
-// keep has the module store a record.
+// keep makes the module store a record.
 func keep[T operation | p11client.Object](c *call, number uint64, record *T) {
 	data, _ := cbor.Marshal(record) // these types always encode
 	c.records = append(c.records, field{number, data})
 }
 
-// forget has the module remove a record.
+// forget makes the module remove a record.
 func (c *call) forget(number uint64) { c.records = append(c.records, field{number: number}) }

@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	firstPause = 25 * time.Millisecond // before a node that has failed is asked again
+	firstPause = 25 * time.Millisecond // before retrying a node that has failed
 	maxPause   = 500 * time.Millisecond
-	avoidFor   = time.Second // after a node could not do a kind of request
+	avoidFor   = time.Second // after a node failed a kind of request
 )
 
-// A question is a request that any number of nodes may get.
+// A question is a request that may be sent to any number of nodes.
 type question[Q, R any] struct {
 	slot   *Slot
 	op     p11client.Op[Q, R]
@@ -33,14 +33,14 @@ func (q question[Q, R]) frameFor(n *node) []byte {
 	return q.frame
 }
 
-// An attempt is an exchange that counts for the load of its node.
+// An attempt is an exchange that counts toward the load of its node.
 type attempt struct {
 	exchange
 	place   int // see begin
 	hasTurn bool
 }
 
-// ask returns the first answer, and the exchange that has brought it. While the best node answers in time, everything happens in
+// ask returns the first answer and the exchange that produced it. As long as the best node answers in time, everything runs in
 // the caller's goroutine.
 func (q question[Q, R]) ask(ctx context.Context) (reply R, by exchange, err error) {
 	if len(q.nodes) == 0 {
@@ -89,7 +89,7 @@ type result[R any] struct {
 	err   error
 }
 
-// finish completes an attempt. It outlives the question, so that a node's load includes requests that others have answered.
+// finish completes an attempt. It outlives the request, so that a node's load includes requests that others have answered.
 func (q question[Q, R]) finish(a attempt, results chan<- result[R]) {
 	n := a.node
 	ctx, cancel := context.WithTimeout(n.life, Patience)
@@ -121,7 +121,7 @@ func (q question[Q, R]) finish(a attempt, results chan<- result[R]) {
 	results <- r
 }
 
-// race goes on with a question whose first attempt has failed, is late, or has no connection yet.
+// race continues a request whose first attempt has failed, is late, or has no connection yet.
 func (q question[Q, R]) race(ctx context.Context, first attempt, start time.Time) (none R, by exchange, err error) {
 	s, k := q.slot, q.kind()
 	over := make(chan struct{})

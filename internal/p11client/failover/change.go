@@ -20,7 +20,7 @@ const (
 	temporaryFor  = 24 * time.Hour   // after that, its node is found by asking all
 )
 
-// A home is the node that has created a key.
+// A home records the node that created a key.
 type home struct {
 	node      *node
 	public    []byte
@@ -84,8 +84,8 @@ func (s *Slot) Destroy(ctx context.Context, p p11client.Proof, r p11client.Destr
 	return err
 }
 
-// discard destroys a session object. A program that closes its session does not wait for a node that is down: a temporary key ends
-// with its node, or when it is not used.
+// discard destroys a session object. It does not make a program that closes its session wait for a node that is down: a
+// temporary key expires when its node stops, or when it is unused.
 func (s *Slot) discard(ctx context.Context, p p11client.Proof, r p11client.Destroy) error {
 	s.mu.Lock()
 	h, known := s.homes[r.Ref]
@@ -118,8 +118,9 @@ func (s *Slot) newKeyOf(o p11client.Object) string {
 	return ""
 }
 
-// change has one node make a change to the object ref. It turns to another node only while it is certain that nothing has happened.
-func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Changed], ref string, p p11client.Proof, request Q) (changed p11client.Changed, err error) {
+// change sends a change of the object ref to one node. It tries another node only while it is certain that nothing has changed.
+func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Changed], ref string, p p11client.Proof,
+	request Q) (changed p11client.Changed, err error) {
 	defer func() { s.note(ctx, op.Name, err) }()
 	frame, err := op.Encode(p, request)
 	if err != nil {
@@ -142,7 +143,7 @@ func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Ch
 			time.Sleep(firstPause)
 			continue
 		}
-		// A frozen node would leave the outcome unknown, so it must answer first. The last one left gets more time.
+		// A frozen node would leave the outcome unknown, so it must answer a hello first. A retried or only node gets more time.
 		limit := quickTimeout
 		if t.of[n].err != nil || len(t.nodes) == 1 {
 			limit = helloTimeout
@@ -160,8 +161,8 @@ func change[Q any](ctx context.Context, s *Slot, op p11client.Op[Q, p11client.Ch
 	return p11client.Changed{}, t.giveUp()
 }
 
-// writerFor returns the node to try next for a change, or nil if each needs a pause. Changes stay on one node where they can, because
-// that node has the earlier ones.
+// writerFor returns the node to try next for a change, or nil if all are backing off. Changes stay on one node if possible,
+// because that node has the earlier ones.
 func (s *Slot) writerFor(ref string, t *tries) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -203,9 +204,10 @@ func deliver[Q any](ctx context.Context, op p11client.Op[Q, p11client.Changed], 
 		if lost.IsZero() {
 			lost = time.Now()
 		}
-		// No answer to a repetition shows that the first request did nothing: a node that has restarted has forgotten it.
+		// No reply to a retry can prove that the first request did nothing: a node that has restarted has forgotten it.
 		if refused(err) || code == p11client.NoKey || time.Since(lost) >= Patience || backoff.Wait(ctx) != nil {
-			return changed, p11client.Errorf(p11client.Incomplete, "the node %s has got the change, and has not confirmed it (%v): look at the slot before you repeat it", n.name, err)
+			return changed, p11client.Errorf(p11client.Incomplete,
+				"the node %s has got the change, and has not confirmed it (%v): look at the slot before you repeat it", n.name, err)
 		}
 	}
 }

@@ -6,30 +6,30 @@ import (
 )
 
 const (
-	// A node is silent when it has requests, and has answered none for three times what one takes.
+	// A node is silent if it has pending requests, and has answered none for three times its latency.
 	minSilence     = 50 * time.Millisecond
 	unknownSilence = 250 * time.Millisecond // before anything was measured
 
-	// stuckAfter is when a second node is asked although the first answers other requests. That costs credit, which each answer
-	// earns, so an overloaded cluster gets at most 5% more requests.
+	// stuckAfter is the wait after which a second node is asked although the first answers other requests. That costs credit,
+	// which each answer earns, so an overloaded cluster gets at most 5% more requests.
 	stuckAfter = 500 * time.Millisecond
 	duplicate  = 20
 	maxCredit  = 10 * duplicate
 
-	maxKinds = 4096 // that are measured for each node
+	maxKinds = 4096 // measured for each node
 )
 
 // A kind is a set of requests that take about the same time.
 type kind struct{ op, key string }
 
-// A measure is what is known of one kind of request on one node.
+// A measure holds the statistics of one kind of request on one node.
 type measure struct {
 	latency time.Duration // without waiting for other requests; zero if unknown
 	at      time.Time
-	avoid   time.Time // until when other nodes are preferred
+	avoid   time.Time // other nodes are preferred until this time
 }
 
-// The functions in this file need slot.mu.
+// The functions in this file require slot.mu to be held.
 
 func (n *node) measure(k kind) *measure {
 	m := n.measures[k]

@@ -14,10 +14,10 @@ import (
 type exchange struct {
 	node  *node
 	frame []byte
-	over  <-chan struct{} // closed when nobody needs the answer any more; may be nil
+	over  <-chan struct{} // closed when the answer is no longer needed; may be nil
 
-	conn        *conn // on which the frame has been sent
-	err         error // of that connection so far
+	conn        *conn // the connection on which the frame was sent
+	err         error // the error of that connection so far
 	sent        time.Time
 	certificate *tls.Certificate
 	lost        bool // a connection has failed after the frame was sent, so the node may have acted
@@ -38,7 +38,7 @@ func (x *exchange) send(c *conn, now time.Time) {
 	x.conn, x.certificate, x.sent = c, c.certificate, now
 	c.SetWriteDeadline(now.Add(sendTimeout))
 	if _, err := c.Write(x.frame); err != nil {
-		x.err = Plain(err) // which hides a timeout: only reading can continue after one
+		x.err = Plain(err) // hides a timeout, because only reading can resume after one
 	}
 }
 
@@ -69,8 +69,8 @@ func (x *exchange) connect(ctx context.Context, pooled bool) (err error) {
 	}
 }
 
-// complete takes an exchange from its current state to the node's answer. It replaces a pooled connection that the node has closed,
-// and shows the previous certificate to a node that does not know the current one.
+// complete runs an exchange from its current state to the node's answer. It replaces a pooled connection that the node has
+// closed, and presents the previous certificate to a node that does not know the current one.
 func complete[Q, R any](ctx context.Context, op p11client.Op[Q, R], x *exchange) (reply R, err error) {
 	n, s := x.node, x.node.slot
 	var unknown error // the answer to the current certificate

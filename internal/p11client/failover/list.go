@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// searchPatience is how long a search waits for nodes before it uses the last view.
+// searchPatience limits how long a search waits for nodes before it uses the last view.
 const searchPatience = 5 * time.Second
 
 // Known implements p11client.Slot.
@@ -37,7 +37,7 @@ func (s *Slot) Objects(ctx context.Context) (*p11client.Objects, error) {
 	return s.Known(), nil
 }
 
-// refresh updates the view from the first listing that is complete, or else from all that arrive. The caller has view.turn.
+// refresh updates the view from the first complete listing, or else from all that arrive. The caller holds view.turn.
 func (s *Slot) refresh(ctx context.Context) error {
 	v := &s.view
 	_, holders := s.members()

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxRequests = 64 // in flight to one node, and so its connections
+	maxRequests = 64 // in flight to one node; also limits its connections
 	dialTimeout = 3 * time.Second
 	sendTimeout = 2 * time.Second
 	maxIdle     = p11client.Idle / 2
@@ -27,18 +27,18 @@ type node struct {
 	name  string
 	life  context.Context
 	end   context.CancelFunc
-	turns chan struct{} // one for each request in flight
+	turns chan struct{} // a semaphore for the requests in flight
 	wake  chan struct{} // for watch
 
 	// Guarded by slot.mu.
 	routes   []p11client.Node // the ways to reach it
-	address  string           // that worked last
+	address  string           // the address that worked last
 	idle     []*conn          // the most recently used one last
 	unknown  *tls.Certificate // a certificate of the client that the node does not know
-	down     time.Time        // since when it cannot be reached; zero if it can
-	problem  string           // why it cannot use the slot, as it has said last
+	down     time.Time        // when it became unreachable; zero if it is reachable
+	problem  string           // why it cannot use the slot, as it last reported
 	waiting  int              // requests without an answer
-	quiet    time.Time        // since when it has answered none of them
+	quiet    time.Time        // when it last answered, or when the wait began
 	measures map[kind]*measure
 }
 
@@ -64,7 +64,7 @@ func routesTo(member p11client.Node, address string) []p11client.Node {
 	return []p11client.Node{given, member}
 }
 
-// certificate returns the one to show to the node. The caller holds slot.mu.
+// certificate returns the client certificate to present to the node. The caller holds slot.mu.
 func (n *node) certificate() *tls.Certificate {
 	client := n.slot.client.Load()
 	if client.Previous != nil && n.unknown == client.Certificate {
@@ -84,7 +84,7 @@ func (n *node) take() *conn {
 	return nil
 }
 
-// put returns a connection on which the node has answered. The caller holds slot.mu.
+// put returns a connection to the pool after the node has answered on it. The caller holds slot.mu.
 func (n *node) put(c *conn, now time.Time) {
 	if len(n.idle) >= maxRequests || n.life.Err() != nil {
 		go c.Close()
@@ -94,7 +94,7 @@ func (n *node) put(c *conn, now time.Time) {
 	n.idle = append(n.idle, c)
 }
 
-// prune closes the pooled connections that have rested for age, or whose certificate is out of use. It returns how many remain.
+// prune closes pooled connections that were idle for age, or whose certificate is no longer used. It returns how many remain.
 func (n *node) prune(age time.Duration) int {
 	n.slot.mu.Lock()
 	defer n.slot.mu.Unlock()
@@ -108,7 +108,7 @@ func (n *node) prune(age time.Duration) int {
 	return len(n.idle)
 }
 
-// dial makes a connection, by the route that worked last or else by another.
+// dial connects to the node. It tries the route that worked last first.
 func (n *node) dial(ctx context.Context, certificate *tls.Certificate) (*conn, error) {
 	n.slot.mu.Lock()
 	routes := slices.Clone(n.routes)
@@ -144,7 +144,7 @@ var (
 	errClosed   = errors.New("it has closed the connection")
 )
 
-// Plain returns the cause of an error of the network, without addresses and names of system calls.
+// Plain returns the cause of a network error, without addresses and names of system calls.
 func Plain(err error) error {
 	if e, ok := errors.AsType[*net.DNSError](err); ok {
 		return fmt.Errorf("its name cannot be resolved (%s)", e.Err)

@@ -11,12 +11,12 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// wrongPINPause is how long a user waits for the next attempt after a wrong PIN. A right PIN waits too, or else the delay itself
-// would be the answer. Other users do not, so that nobody can keep them from logging in.
+// wrongPINPause delays a user's next attempt after a wrong PIN. A correct PIN is delayed too, or else the timing would reveal
+// the answer. Other users are not delayed, so that one user cannot keep them from logging in.
 const wrongPINPause = time.Second
 
 type pinCheck struct {
-	accepted atomic.Pointer[p11client.Proof] // by a node; a client's PIN never changes
+	accepted atomic.Pointer[p11client.Proof] // the proof that a node has accepted; a client's PIN never changes
 	gates    sync.Map                        // for each user, a channel that is full during an attempt and its pause
 }
 
@@ -44,7 +44,7 @@ func (s *Slot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
 	return proof, nil
 }
 
-// Check implements p11client.Slot. It needs no pause: without the agent's secret, a proof is no way to try a PIN.
+// Check implements p11client.Slot. It needs no delay: without the agent's secret, a proof cannot be used to guess a PIN.
 func (s *Slot) Check(ctx context.Context, p p11client.Proof) error {
 	if accepted := s.pin.accepted.Load(); accepted != nil {
 		if hmac.Equal(*accepted, p) {

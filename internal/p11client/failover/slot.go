@@ -16,10 +16,10 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// Patience is how long a request is tried without success.
+// Patience limits how long a request is retried.
 const Patience = 20 * time.Second
 
-// A Client is what an agent knows of itself and of its cluster.
+// A Client holds an agent's credentials and its description of the cluster.
 type Client struct {
 	Welcome     p11client.Welcome
 	Certificate *tls.Certificate
@@ -27,14 +27,14 @@ type Client struct {
 	Addresses   map[string]string // by the name of a node: tried before the address that it advertises
 }
 
-// A Dialer is p11client.Dial, or takes its place in tests.
+// A Dialer connects to a node. It is p11client.Dial except in tests.
 type Dialer func(context.Context, p11client.Node, *tls.Certificate) (*p11client.Conn, error)
 
-// Config is what does not change during the life of a Slot.
+// Config holds the settings that are fixed for the lifetime of a Slot.
 type Config struct {
 	Secret []byte // see p11client.NewProof
 	Log    *slog.Logger
-	Heard  func(p11client.Welcome) // gets what nodes answer in the background; may be nil
+	Heard  func(p11client.Welcome) // receives the replies to background checks of the nodes; may be nil
 
 	Dial Dialer // p11client.Dial if nil
 }
@@ -54,7 +54,7 @@ type Slot struct {
 	nodes    []*node    // replaced, never changed
 	holders  []*node    // those that have the slot, or all if none has
 	homes    map[string]home
-	writer   *node // has made the last change
+	writer   *node // the node that made the last change
 	credit   int   // for asking a second node although the first is not silent
 	failures []Failure
 }
@@ -76,7 +76,7 @@ func New(config Config, client Client) *Slot {
 // Close ends all connections and requests.
 func (s *Slot) Close() { s.end() }
 
-// Update replaces what is known of the client. Nodes that stay keep their connections.
+// Update replaces the client's description. Nodes that remain keep their connections.
 func (s *Slot) Update(client Client) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +102,7 @@ func (s *Slot) Update(client Client) {
 		}
 	}
 	if len(holders) == 0 {
-		holders = nodes // they can say why
+		holders = nodes // their errors give the reason
 	}
 	s.nodes, s.holders = nodes, holders
 }
@@ -144,7 +144,7 @@ func call[Q, R any](ctx context.Context, s *Slot, op p11client.Op[Q, R], key str
 	return reply, s.note(ctx, op.Name, err)
 }
 
-// Renew registers the next certificate. It returns the one that the node has accepted for this, which stays valid.
+// Renew registers the next certificate. It returns the certificate that authenticated the request, which stays valid.
 func (s *Slot) Renew(ctx context.Context, next *tls.Certificate) (*tls.Certificate, error) {
 	frame, err := p11client.OpRenew.Encode(nil, p11client.Renew{Certificate: next.Certificate[0]})
 	if err != nil {

@@ -40,9 +40,9 @@ func (s *Slot) Probe(ctx context.Context) []NodeState {
 	return states
 }
 
-// A Failure is a request that a program did not get done.
+// A Failure records a failed request of a program.
 type Failure struct {
-	Time      time.Time      `json:"time"` // of the last one
+	Time      time.Time      `json:"time"` // of the last occurrence
 	Count     int            `json:"count"`
 	User      uint32         `json:"uid"`
 	Operation string         `json:"operation"`

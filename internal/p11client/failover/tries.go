@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// tries is what one request has got from each node.
+// tries holds the outcome of one request on each node.
 type tries struct {
 	nodes     []*node
 	of        map[*node]*try
@@ -95,7 +95,7 @@ func (t *tries) next(s *Slot, k kind, least time.Duration, now time.Time, waited
 	return nil
 }
 
-// pause returns when next may have another result. The caller holds slot.mu.
+// pause returns the time until next may have another result. The caller holds slot.mu.
 func (t *tries) pause(k kind, least time.Duration, now time.Time) time.Duration {
 	pause := minSilence
 	for _, n := range t.nodes {
@@ -124,7 +124,7 @@ func (t *tries) giveUp() error {
 	if codes = slices.Compact(codes); len(codes) == 1 {
 		code = codes[0]
 	} else if slices.Equal(codes, []p11client.Code{p11client.NoKey, p11client.Unsupported}) {
-		code = p11client.Unsupported // by the nodes that have the key
+		code = p11client.Unsupported // the reason of the nodes that have the key
 	}
 	return p11client.Errorf(code, "no node could do it (%s)", strings.Join(reasons, "; "))
 }

@@ -13,13 +13,13 @@ import (
 )
 
 const (
-	// floorFor is how long a listing must have the highest index seen. It is limited, because a restored cluster counts from the start.
+	// floorFor limits how long listings must have the highest index seen, because a restored cluster counts from the start.
 	floorFor = time.Minute
-	// ownFor is how long a change of this agent overrules listings that are not complete.
+	// ownFor limits how long a change by this agent overrides incomplete listings.
 	ownFor = 24 * time.Hour
 )
 
-// A view is the permanent objects of the slot, from the listings of nodes and the changes of this agent.
+// A view holds the permanent objects of the slot, built from the listings of nodes and the changes of this agent.
 type view struct {
 	objects atomic.Pointer[p11client.Objects] // sorted by identity; nil before the first listing
 
@@ -88,7 +88,7 @@ func (v *view) replace(l p11client.Listing, since mark) bool {
 	for id, own := range v.own {
 		o, listed := all[id]
 		if own.number <= since.changes && (listed != (own.object != nil) || listed && !equal(o, *own.object)) {
-			delete(v.own, id) // somebody has changed it again
+			delete(v.own, id) // another change has overwritten it
 		}
 	}
 	v.publish(all)
@@ -98,7 +98,7 @@ func (v *view) replace(l p11client.Listing, since mark) bool {
 	return true
 }
 
-// merge adds what nodes have that may be behind. It removes nothing, and takes other names only if all listings agree on them.
+// merge adds the listings of nodes that may be behind. It removes nothing, and accepts new names only if all listings agree.
 func (v *view) merge(listings []p11client.Listing) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -136,8 +136,8 @@ func (v *view) stored(c p11client.Changed) {
 	v.record(changes, c.Index)
 }
 
-// destroyed records that this agent has destroyed an object. A public key and certificates go with their private key, and a public
-// key only with that.
+// destroyed records that this agent has destroyed an object. A private key takes its public key and certificates with it; a
+// public key cannot be removed separately.
 func (v *view) destroyed(id identity, index uint64) {
 	if id.class == p11client.PublicKey {
 		return
@@ -156,7 +156,7 @@ func (v *view) destroyed(id identity, index uint64) {
 	v.record(changes, index)
 }
 
-// The following functions need v.mu.
+// The following functions require v.mu to be held.
 
 func (v *view) record(changes map[identity]*p11client.Object, index uint64) {
 	if len(changes) == 0 {
@@ -193,7 +193,7 @@ func index(objects []p11client.Object) map[identity]p11client.Object {
 	return all
 }
 
-// publish makes all, with the changes of this agent, the view.
+// publish applies the changes of this agent to all, and stores the result as the view.
 func (v *view) publish(all map[identity]p11client.Object) {
 	for id, own := range v.own {
 		if delete(all, id); own.object != nil {

@@ -45,7 +45,7 @@ func (n *node) hello(ctx context.Context, limit time.Duration) (p11client.Welcom
 	return p11client.Welcome{}, errNoAnswer
 }
 
-// watch finds out when the node fails or returns, and keeps connections ready, so that fail-over needs no handshake.
+// watch detects when the node fails or recovers, and keeps connections ready, so that failover needs no handshake.
 func (n *node) watch() {
 	defer n.prune(0)
 	backoff := retry.Backoff{First: helloFirst, Most: helloTrouble}
@@ -84,7 +84,7 @@ func (n *node) warmUp() {
 		n.slot.mu.Unlock()
 		c, err := n.dial(n.life, certificate)
 		if err != nil {
-			return // the next hello decides what that means
+			return // the next hello decides whether the node is down
 		}
 		n.slot.mu.Lock()
 		n.put(c, time.Now())
@@ -92,7 +92,7 @@ func (n *node) warmUp() {
 	}
 }
 
-// dependsOnState reports whether a node may give a refusal only because it has not heard of a change.
+// dependsOnState reports whether a refusal can be caused by a node that has not yet applied a change.
 func dependsOnState(c p11client.Code) bool {
 	switch c {
 	case p11client.UnknownClient, p11client.Expired, p11client.Suspended, p11client.RightDenied, p11client.KeyDenied, p11client.UseDenied:
@@ -101,8 +101,8 @@ func dependsOnState(c p11client.Code) bool {
 	return false
 }
 
-// ahead returns the nodes that know better than one that has refused: they are in contact with a majority, and have a newer state.
-// The refuser is asked last, so that a cluster that is merely busy does not make it look behind.
+// ahead returns the nodes that are in contact with a majority and have a newer state than refuser. The refuser is asked last,
+// so that a cluster that is merely busy does not make it appear to be behind.
 func ahead(ctx context.Context, refuser *node, nodes []*node) []*node {
 	welcomes := make([]p11client.Welcome, len(nodes))
 	var wg sync.WaitGroup

@@ -44,7 +44,8 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 	}
 	fingerprint := keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
 	if _, known := c.reported(fingerprint); !known {
-		return plan{}, p11client.Errorf(p11client.Invalid, "slot %q keeps a public key only with its private key: store a certificate, or use a session object", c.client.Slot)
+		return plan{}, p11client.Errorf(p11client.Invalid,
+			"slot %q keeps a public key only with its private key: store a certificate, or use a session object", c.client.Slot)
 	}
 	k, err := c.key(fingerprint)
 	if err != nil {
@@ -81,7 +82,8 @@ func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
 		case same && !pending:
 			return unchanged(have.object()), nil
 		case !same && (c.owner(to) == nil || c.owner(have) != nil):
-			return plan{}, p11client.Errorf(p11client.Conflict, "the slot has this certificate already, as %s, and keeps each one once: rename or remove it", names{have.Label, have.ID})
+			return plan{}, p11client.Errorf(p11client.Conflict,
+				"the slot has this certificate already, as %s, and keeps each one once: rename or remove it", names{have.Label, have.ID})
 		}
 	}
 	return c.planCertificate(to, true, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("%s is stored as %s", to, n)})
@@ -110,8 +112,8 @@ func (c *certificate) String() string {
 	return fmt.Sprintf("the certificate with SHA-256 %s (%s)", c.ref, keyforms.HeldCertificate(c.Certificate).Subject)
 }
 
-// neededElsewhere reports whether another node has a certificate for a key that the client may not use, and this node does not. The
-// order would reach that node, but is judged only by this node's token.
+// neededElsewhere reports whether another node has the certificate for a key that the client may not use, and this node does
+// not. The order would reach that node, but is checked only against this node's token.
 func (v *view) neededElsewhere(ref string) bool {
 	for _, inv := range v.inventories() {
 		for fingerprint, h := range inv.Keys {
@@ -126,16 +128,17 @@ func (v *view) neededElsewhere(ref string) bool {
 	return false
 }
 
-// planCertificate has a certificate stored under its names, or removed, on all nodes.
+// planCertificate plans to store a certificate under its names, or to remove it, on all nodes.
 func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (plan, error) {
 	if c.actual.Unkept.Certificates {
-		return plan{}, p11client.Errorf(p11client.Unsupported, "the device of slot %q on %s stores no certificates for programs: import them in the console", c.client.Slot, c.node)
+		return plan{}, p11client.Errorf(p11client.Unsupported,
+			"the device of slot %q on %s stores no certificates for programs: import them in the console", c.client.Slot, c.node)
 	}
 	if c.neededElsewhere(cert.ref) {
 		return plan{}, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", c.client.Name)
 	}
 	var order cluster.CertificateOrder
-	var own *key // that it certifies or, by its ID, belongs to
+	var own *key // the key that it certifies, or that has its ID
 	if _, known := c.reported(cert.certifies); known && !c.destroyed(cert.certifies) {
 		var err error
 		if own, err = c.key(cert.certifies); err != nil {
@@ -162,7 +165,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	if own != nil {
 		order.Key, was = own.fingerprint, own.held()
 	}
-	if err := c.free(n, was); store && err != nil { // programs would take it for that of another key
+	if err := c.free(n, was); store && err != nil { // programs would mistake it for another key's certificate
 		return plan{}, err
 	}
 	list := actList{act}
@@ -181,8 +184,8 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	}}, nil
 }
 
-// certified returns the acts that store a certificate for a key. Java stores it under the key's next ID, so one with another ID
-// is judged as if the key had it.
+// certified returns the acts that store a certificate for a key. Java stores it under the key's future ID, so a certificate with
+// another ID is checked as if the key had it.
 func (c *change) certified(k *key, cert *certificate, act acts.Act) (actList, error) {
 	e := effect{key: k, was: c.state.KeyKind(c.client.Slot, k.fingerprint)}
 	if !bytes.Equal(cert.ID, k.ID) {
@@ -201,7 +204,7 @@ func (c *change) certified(k *key, cert *certificate, act acts.Act) (actList, er
 	return actList{act}, nil
 }
 
-// order has the nodes carry out an order. It is in the replicated state, so nothing is lost if some of them can do that only later.
+// order makes the nodes carry out a certificate order. It is replicated, so nothing is lost if some of them can only do so later.
 func (c *change) order(ctx context.Context, act, ref string, order cluster.CertificateOrder) error {
 	nodes := c.participants(func(node string) bool { return c.follows(node, c.node) })
 	index, err := c.o.h.Cluster.Apply(ctx, &cluster.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order}, c.o.h.Self())
@@ -217,7 +220,8 @@ func (c *change) order(ctx context.Context, act, ref string, order cluster.Certi
 	})
 	if !ok {
 		late := last.participants(func(node string) bool { return last.inventories()[node].Orders[ref].Index == index })
-		return fmt.Errorf("the change of the certificate is recorded, but was not carried out on %s within %s: see the audit log. It is tried again automatically", coverage.ListOf(late), c.o.CopyLimit)
+		return fmt.Errorf("the change of the certificate is recorded, but was not carried out on %s within %s: see the audit log. "+
+			"It is tried again automatically", coverage.ListOf(late), c.o.CopyLimit)
 	}
 	return nil
 }

@@ -25,29 +25,31 @@ type change struct {
 	*view
 	o      *Objects
 	token  *hsm.Token
-	actual hsm.Objects // unlike the view, without the orders that the node has yet to carry out
+	actual hsm.Objects // unlike the view, excludes the orders that the node has yet to carry out
 }
 
 type actList []acts.Act
 
 // A plan is a change that has passed the guards.
 type plan struct {
-	acts   actList // run needs all of them; none if there is nothing to record
+	acts   actList // all are required to run it; empty if there is nothing to record
 	claims []string
 	// run gets the ID of the last act. Its errors mean that something may have changed, unless they are refusals.
 	run func(ctx context.Context, act string) ([]p11client.Object, error)
 }
 
-// unchanged is the plan for what is as the client wants it.
+// unchanged returns the plan for a request that needs no change.
 func unchanged(objects ...p11client.Object) plan {
 	return plan{run: func(context.Context, string) ([]p11client.Object, error) { return objects, nil }}
 }
 
-// change plans a change, records it, and runs it. It goes on when the client is gone.
-func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p11client.RequestID, planner func(*change) (plan, error)) (p11client.Changed, error) {
+// change plans, records and runs a change. It continues if the client disconnects.
+func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p11client.RequestID,
+	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	return o.requests.once(client.Name, id, func() (p11client.Changed, error) {
 		if !o.catchUp(ctx, majorityLimit) {
-			return p11client.Changed{}, p11client.Errorf(p11client.Unavailable, "nothing was changed, because %s is not in contact with a majority of the nodes", o.h.Name())
+			return p11client.Changed{}, p11client.Errorf(p11client.Unavailable,
+				"nothing was changed, because %s is not in contact with a majority of the nodes", o.h.Name())
 		}
 		c, err := o.begin(ctx, client)
 		if err != nil {
@@ -62,7 +64,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 		ran := false
 		err = o.record(ctx, client, p.acts, p.claims, func(act string) error {
 			now, err := p, error(nil)
-			if len(p.claims) > 0 { // only now can no other node change what the guards have seen
+			if len(p.claims) > 0 { // only now is it certain that no other node changes the inputs of the guards
 				now, err = c.confirm(ctx, p, act, planner)
 			}
 			if err != nil {
@@ -82,7 +84,7 @@ func (o *Objects) change(ctx context.Context, client cluster.SigningClient, id p
 	})
 }
 
-// confirm plans a change again within its act, unless all that the guards have seen is still the same.
+// confirm plans a change again within its act, unless the inputs of the guards are unchanged.
 func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*change) (plan, error)) (plan, error) {
 	if _, known := c.o.h.State().Acts[act]; !known {
 		return p, busy("%s is behind the other nodes", c.node)
@@ -98,7 +100,7 @@ func (c *change) confirm(ctx context.Context, p plan, act string, planner func(*
 	return now, err
 }
 
-// record runs f within some acts of a client. The last one has the claims.
+// record runs f within the listed acts of a client. The last act holds the claims.
 func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list actList, claims []string, f func(act string) error) error {
 	if len(list) == 0 {
 		return f("")
@@ -113,7 +115,7 @@ func (o *Objects) record(ctx context.Context, client cluster.SigningClient, list
 	return o.h.Acts.DoAs(ctx, client.Actor(), begin, func() error { return f(begin.ID) })
 }
 
-// begin lists the token, whose references are stale after a restart of its module.
+// begin lists the token again, because its references are stale after a restart of its module.
 func (o *Objects) begin(ctx context.Context, client cluster.SigningClient) (*change, error) {
 	state := o.h.State()
 	token, last, err := o.open(client.Slot)
@@ -155,7 +157,7 @@ func (c *change) key(fingerprint string) (*key, error) {
 	return k, nil
 }
 
-// report tells the cluster what is on the token, and returns the view after that.
+// report reports the token's contents to the cluster, and returns the resulting view.
 func (c *change) report(ctx context.Context) (*view, error) {
 	if err := c.o.around.Keys.Look(ctx, c.client.Slot); err != nil {
 		return nil, err
@@ -173,7 +175,7 @@ func (c *change) after() (*view, error) {
 	return c.o.view(state, c.client, token.stock()), nil
 }
 
-// beforeWrite marks the errors of a token that has certainly not written as refusals.
+// beforeWrite marks a token's error as a refusal if the token has certainly written nothing.
 func beforeWrite(err error) error {
 	if slices.Contains([]hsm.Code{hsm.BadInput, hsm.Stale, hsm.NoKey, hsm.NotLoggedIn, hsm.InDoubt, hsm.Unsupported}, hsm.CodeOf(err)) {
 		return acts.Refusing(err)

@@ -18,7 +18,7 @@ import (
 // copyLimit allows for one package that fails and is sent again.
 const copyLimit = 15 * time.Second
 
-// wanted returns on how many tokens a change must be.
+// wanted returns the number of tokens that a change must reach.
 func (v *view) wanted() int {
 	if ready := v.slot.Sync.Ready; ready > 0 {
 		return min(ready, v.tokens(coverage.TakesPart(v.slot)))
@@ -26,7 +26,7 @@ func (v *view) wanted() int {
 	return 2
 }
 
-// tokens counts nodes that share a token once.
+// tokens returns the number of distinct tokens that the nodes have.
 func (v *view) tokens(nodes []string) int { return coverage.SameTokens(v.slot).Count(nodes) }
 
 // participants returns the participating nodes for which f is true.
@@ -40,7 +40,7 @@ func (v *view) holds(node, fingerprint string) bool {
 	return has
 }
 
-// absent says why a node can change nothing now; it is empty if it can.
+// absent returns the reason why a node can change nothing now, or "" if it can.
 func (c *change) absent(node string) string {
 	switch {
 	case node == c.node:
@@ -52,8 +52,8 @@ func (c *change) absent(node string) string {
 	return ""
 }
 
-// copiesOfNew returns on how many tokens a new key must be, or refuses to create it. It asks the synchronization what it would do
-// with such a key.
+// copiesOfNew returns the number of tokens that a new key must reach, or refuses to create it. It simulates the
+// synchronization of such a key.
 func (c *change) copiesOfNew(key cluster.Held) (int, error) {
 	key.Fingerprint = "new"
 	trial, held := *c.state, map[string]cluster.Inventory{}
@@ -88,7 +88,7 @@ func (c *change) copiesOfNew(key cluster.Held) (int, error) {
 	return need, nil
 }
 
-// maySingle refuses a change that stays on fewer tokens than the slot wants, unless the client has the right to that.
+// maySingle refuses a change that would reach fewer tokens than the slot requires, unless the client has the right for that.
 func (c *change) maySingle(key cluster.Held, reasons []string) error {
 	code, why := p11client.Unsupported, strings.Join(slices.Compact(reasons), "; ") // another node may be able to send it
 	switch sync := c.slot.Sync; {
@@ -99,11 +99,12 @@ func (c *change) maySingle(key cluster.Held, reasons []string) error {
 	case sync.Mode != cluster.Automatic || !sync.Moves(key):
 		code, why = p11client.RightDenied, "the policy of the slot does not copy such keys automatically"
 	}
-	return p11client.Errorf(code, "nothing was done, because it would not reach %d HSMs of slot %q: %s. A crypto officer can change that, or give the client %s the right %q",
+	return p11client.Errorf(code, "nothing was done, because it would not reach %d HSMs of slot %q: %s. "+
+		"A crypto officer can change that, or give the client %s the right %q",
 		max(c.wanted(), 2), c.client.Slot, why, c.client.Name, p11client.RightSingleCopies)
 }
 
-// copiesOfNames returns on how many tokens the new names of a key must be, or refuses to rename it.
+// copiesOfNames returns the number of tokens that a key's new names must reach, or refuses to rename it.
 func (c *change) copiesOfNames(k *key) (int, error) {
 	h, _ := c.reported(k.fingerprint)
 	holders := c.participants(func(node string) bool { return c.holds(node, k.fingerprint) })
@@ -131,7 +132,7 @@ func (c *change) copiesOfNames(k *key) (int, error) {
 	return need, nil
 }
 
-// await waits until done is true for this node and for so many tokens in all, and returns the last view of the state.
+// await waits until done is true for this node and for need tokens in total, and returns the last view of the state.
 func (c *change) await(ctx context.Context, need int, limit time.Duration, done func(v *view, node string) bool) (last *view, ok bool) {
 	acts.AwaitState(ctx, c.o.h.Cluster, limit, func(s *cluster.State) bool {
 		last = c.o.view(s, c.client, c.stock)
@@ -142,7 +143,7 @@ func (c *change) await(ctx context.Context, need int, limit time.Duration, done 
 	return last, ok
 }
 
-// awaitKey waits until so many tokens have a key with its current names.
+// awaitKey waits until need tokens have the key with its current names.
 func (c *change) awaitKey(ctx context.Context, fingerprint string, need int) error {
 	last, ok := c.await(ctx, need, c.o.CopyLimit, func(v *view, node string) bool { return v.current(node, fingerprint) })
 	if ok {
@@ -154,5 +155,6 @@ func (c *change) awaitKey(ctx context.Context, fingerprint string, need int) err
 			causes[w.Node] = cmp.Or(c.absent(w.Node), w.Words(now))
 		}
 	}
-	return fmt.Errorf("it did not reach %d HSMs within %s (%s)", need, c.o.CopyLimit, cmp.Or(strings.Join(slices.Sorted(maps.Values(causes)), "; "), "the cluster does not list it"))
+	cause := strings.Join(slices.Sorted(maps.Values(causes)), "; ")
+	return fmt.Errorf("it did not reach %d HSMs within %s (%s)", need, c.o.CopyLimit, cmp.Or(cause, "the cluster does not list it"))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// restLimit is how long a destruction that is done on enough nodes waits for the others that answer.
+// restLimit limits the wait for the remaining online nodes, once enough nodes have destroyed a key.
 const restLimit = time.Second
 
 func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11client.Destroy) (p11client.Changed, error) {
@@ -31,7 +31,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 		return p11client.Changed{}, err
 	}
 	right := p11client.RightCertificates
-	if r.Class == p11client.PrivateKey || client.May(cluster.RightDelete) { // what it destroys after the key must not fail
+	if r.Class == p11client.PrivateKey || client.May(cluster.RightDelete) { // the objects that it destroys after the key must not fail
 		right = p11client.RightDelete
 	}
 	if client, err = o.around.Clients.Admit(caller, right); err != nil {
@@ -45,14 +45,14 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 			return unchanged(), nil
 		}
 		k, err := c.key(r.Ref)
-		if err != nil || r.Class == p11client.PublicKey { // it goes with its private key
+		if err != nil || r.Class == p11client.PublicKey { // a public key is removed with its private key
 			return unchanged(), err
 		}
 		return plan{run: func(ctx context.Context, _ string) ([]p11client.Object, error) { return nil, c.destroyKey(ctx, k) }}, nil
 	})
 }
 
-// planRemoveCertificate succeeds for one that has gone with its key, because programs destroy that first.
+// planRemoveCertificate succeeds for a certificate that was removed with its key, because programs destroy the key first.
 func (c *change) planRemoveCertificate(ref string) (plan, error) {
 	cert := c.certs[ref]
 	switch {
@@ -61,7 +61,8 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 	case cert == nil || !c.seesCertificate(cert):
 		return unchanged(), nil
 	case !c.client.May(cluster.RightCertificates):
-		return plan{}, p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: destroy the private key, which takes its certificates with it", c.client.Name, p11client.RightCertificates)
+		return plan{}, p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: "+
+			"destroy the private key, which takes its certificates with it", c.client.Name, p11client.RightCertificates)
 	}
 	return c.planCertificate(cert, false, acts.Act{Name: "certificate.change", Detail: fmt.Sprintf("%s is removed", cert)})
 }
@@ -75,7 +76,7 @@ func (v *view) wentWithKey(ref string) bool {
 	return false
 }
 
-// destroyKey gives the same order as a person does. A node that is offline carries it out when it is back.
+// destroyKey orders the destruction in the same way as a user does. An offline node carries it out when it is back.
 func (c *change) destroyKey(ctx context.Context, k *key) error {
 	h, _ := c.reported(k.fingerprint)
 	if err := c.o.around.Keys.Destroy(ctx, c.client.Actor(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
@@ -93,7 +94,8 @@ func (c *change) destroyKey(ctx context.Context, k *key) error {
 	for _, node := range last.participants(func(node string) bool { return c.holds(node, k.fingerprint) && !gone(last, node) }) {
 		causes = append(causes, node+": "+cmp.Or(d.Nodes[node].Problem, "no answer"))
 	}
-	return fmt.Errorf("the key %s can no longer be used, but its destruction is not confirmed (%s). It is tried again automatically", k.Name(), strings.Join(causes, "; "))
+	return fmt.Errorf("the key %s can no longer be used, but its destruction is not confirmed (%s). It is tried again automatically",
+		k.Name(), strings.Join(causes, "; "))
 }
 
 // gone reports whether a node has proved that it has destroyed a key.

@@ -21,7 +21,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// Each try is in the audit log, so the pause after a failure grows.
+// Each attempt is written to the audit log, so the pause after a failure grows.
 const (
 	followPause = time.Second
 	followMost  = 30 * time.Minute
@@ -58,7 +58,7 @@ func (o *Objects) Follow(ctx context.Context) {
 	}
 }
 
-// follow returns when a slot has no orders left.
+// follow carries out the orders of a slot until none are left.
 func (o *Objects) follow(ctx context.Context, slot string) {
 	orders := func(s *cluster.State) map[string]cluster.CertificateOrder { return s.Keys[slot][o.h.Name()].Orders }
 	backoff := retry.Backoff{First: followPause, Most: followMost}
@@ -82,8 +82,8 @@ func (o *Objects) follow(ctx context.Context, slot string) {
 	}
 }
 
-// due leaves out the orders that a node with the same token carries out first, and those for a key that is on its way here: its
-// package has the certificates of an earlier time.
+// due returns the orders to carry out now. It omits those that a node with the same token carries out first, and those for a key
+// that is in transit to this node, because its package has older certificates.
 func (o *Objects) due(s *cluster.State, slot string) map[string]cluster.CertificateOrder {
 	due := maps.Clone(s.Keys[slot][o.h.Name()].Orders)
 	maps.DeleteFunc(due, func(_ string, order cluster.CertificateOrder) bool {
@@ -98,10 +98,11 @@ func (o *Objects) due(s *cluster.State, slot string) map[string]cluster.Certific
 	return due
 }
 
-// carryOut changes the token, and reports the orders of which a new listing shows that they are done.
+// carryOut changes the token, and reports the orders that a new listing shows to be done.
 func (o *Objects) carryOut(ctx context.Context, slot string, token *hsm.Token, orders map[string]cluster.CertificateOrder) error {
 	refs := slices.Sorted(maps.Keys(orders))
-	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) }) // removals last, so that no key is without a certificate
+	// Removals come last, so that no key is without a certificate.
+	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) })
 	act := acts.Act{Actor: o.h.Self(), Permission: cluster.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, by order of a client: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
 	return o.h.Acts.Do(ctx, act, func() error {
@@ -150,7 +151,7 @@ func (o *Objects) write(ctx context.Context, slot string, token *hsm.Token, refs
 	return err
 }
 
-// steps returns what remains to do for an order.
+// steps returns the remaining steps of an order.
 func (o *Objects) steps(slot string, objects hsm.Objects, ref string, order cluster.CertificateOrder) (add bool, remove []hsm.Certificate) {
 	add = len(order.DER) > 0
 	if order.Key != "" {

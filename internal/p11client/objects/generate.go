@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// abandonLimit is how long a node tries to order that a key is destroyed again.
+// abandonLimit limits how long a node tries to order the destruction of an abandoned key.
 const abandonLimit = 10 * time.Second
 
 func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11client.Generate) (p11client.Changed, error) {
@@ -61,7 +61,7 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 	})
 }
 
-// notCreated is for a key that the HSM has refused or failed to create.
+// notCreated wraps the error of an HSM that refused or failed to create a key.
 func notCreated(err error) error {
 	if err = fmt.Errorf("the HSM did not create the key: %w", err); hsm.CodeOf(err) == hsm.Device {
 		return acts.Refusing(err)
@@ -73,7 +73,8 @@ func notCreated(err error) error {
 // extractable wherever the device allows that: the slot's policy seals it once it is copied.
 func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
 	if c.token.Profile().Creation != hsm.ByTemplate {
-		return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported, "the device of slot %q on %s chooses the names of its keys: create them in the console", c.client.Slot, c.node)
+		return hsm.KeySpec{}, p11client.Errorf(p11client.Unsupported,
+			"the device of slot %q on %s chooses the names of its keys: create them in the console", c.client.Slot, c.node)
 	}
 	offered, err := c.token.Creates(ctx)
 	if err != nil {
@@ -81,7 +82,8 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 	}
 	var kinds []string
 	for _, spec := range offered {
-		if kinds = append(kinds, spec.Kind()); spec.Type != r.Type || spec.Type == pubkey.RSA && spec.Bits != r.Bits || spec.Type == pubkey.EC && spec.Curve != r.Curve {
+		kinds = append(kinds, spec.Kind())
+		if spec.Type != r.Type || spec.Type == pubkey.RSA && spec.Bits != r.Bits || spec.Type == pubkey.EC && spec.Curve != r.Curve {
 			continue
 		}
 		if r.Usage&p11client.UseDecrypt != 0 && spec.Type == pubkey.RSA {
@@ -93,7 +95,8 @@ func (c *change) template(ctx context.Context, r p11client.Generate) (hsm.KeySpe
 		return spec, nil
 	}
 	asked := hsm.KeySpec{Type: r.Type, Bits: r.Bits, Curve: r.Curve}
-	return asked, p11client.Errorf(p11client.Unsupported, "%s creates no %q keys in slot %q, only %s", c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
+	return asked, p11client.Errorf(p11client.Unsupported, "%s creates no %q keys in slot %q, only %s",
+		c.node, acts.Clipped(asked.Kind()), c.client.Slot, strings.Join(kinds, ", "))
 }
 
 // purposeOfNew returns the least strict purpose that client and slot allow. A certificate can make it stricter, never less so.
@@ -103,13 +106,15 @@ func (v *view) purposeOfNew() (string, error) {
 			return kind, nil
 		}
 	}
-	return "", p11client.Errorf(p11client.UseDenied, "slot %q is not for new keys with a purpose of the client %s (%s)", v.client.Slot, v.client.Name, strings.Join(v.client.Uses, ", "))
+	return "", p11client.Errorf(p11client.UseDenied, "slot %q is not for new keys with a purpose of the client %s (%s)",
+		v.client.Slot, v.client.Name, strings.Join(v.client.Uses, ", "))
 }
 
-// mayName refuses the names of a new key.
+// mayName returns an error if the client may not give these names to a new key.
 func (v *view) mayName(n names) error {
 	if !lists(v.client, n.held("")) {
-		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, so it could not use a key %s: create it with a label or ID from that list", v.client.Name, n)
+		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, so it could not use a key %s: "+
+			"create it with a label or ID from that list", v.client.Name, n)
 	}
 	if err := v.free(n, cluster.Held{}); err != nil {
 		return err
@@ -127,7 +132,7 @@ func (v *view) mayName(n names) error {
 	return nil
 }
 
-// planKey plans a permanent key, which put brings onto the token. If put fails, it returns the key if there is one.
+// planKey plans a permanent key, which put places on the token. If put fails, it must still return the key if one exists.
 func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context, pairNames, string) (hsm.Key, error)) (plan, error) {
 	purpose, err := c.purposeOfNew()
 	if err != nil {
@@ -173,13 +178,14 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, put func(context.Context
 	}}, nil
 }
 
-// abandon has a new key destroyed, because its program will believe that there is none. To remove it only here would leave the
-// copies that are on their way. The error is never a refusal.
+// abandon orders a new key destroyed, because its program will assume that it does not exist. Removing it only here would
+// leave the copies that are in transit. The error is never a refusal.
 func (c *change) abandon(ctx context.Context, act, fingerprint string, n names, why error) error {
 	ctx, cancel := context.WithTimeout(ctx, abandonLimit)
 	defer cancel()
 	if _, err := c.o.h.Cluster.Apply(ctx, &cluster.AbandonKey{Act: act, Slot: c.client.Slot, Key: fingerprint}, c.o.h.Self()); err != nil {
-		return fmt.Errorf("the key %s is on %s, but %v. It could not be destroyed again (%v), so it stays and is copied as soon as possible: use it then, or delete it", n, c.node, why, err)
+		return fmt.Errorf("the key %s is on %s, but %v. It could not be destroyed again (%v), "+
+			"so it stays and is copied as soon as possible: use it then, or delete it", n, c.node, why, err)
 	}
 	c.await(ctx, 1, abandonLimit, func(v *view, node string) bool { return v.gone(node, fingerprint) })
 	return fmt.Errorf("the key %s was created, but %v. It is therefore destroyed on all nodes", n, why)

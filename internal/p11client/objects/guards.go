@@ -18,8 +18,8 @@ import (
 	"github.com/keyferry/keyferry/node/signing"
 )
 
-// Clients are limited to keys by name and by purpose, and certificates decide both. So every change is tried on a copy of the
-// listing, and judged by what it does to each key.
+// Clients are limited to keys by name and by purpose, and certificates determine both. So every change is applied to a copy of
+// the listing first, and its effect on each key is checked.
 
 // names are the label and the ID of an object.
 type names struct {
@@ -49,7 +49,7 @@ func (n names) held(fingerprint string) cluster.Held {
 	return cluster.Held{Fingerprint: fingerprint, Class: cluster.PrivateKey, Label: hsm.Shown(n.label), ID: hex.EncodeToString(n.id)}
 }
 
-// claims returns what an act claims in order to use the names, and to change some keys or certificates.
+// claims returns the claims that an act needs to use the names, and to change the keys or certificates in refs.
 func (n names) claims(refs ...string) (claims []string) {
 	for _, name := range append(refs, n.held("").Label, n.held("").ID) {
 		if name != "" {
@@ -59,18 +59,18 @@ func (n names) claims(refs ...string) (claims []string) {
 	return claims
 }
 
-// called reports whether a name is the label, ID or fingerprint of a key. Lists of keys do not tell these apart.
+// called reports whether name is the label, ID or fingerprint of a key. Lists of keys do not distinguish these.
 func called(h cluster.Held, name string) bool {
 	return name != "" && (name == h.Label || name == h.ID || name == h.Fingerprint)
 }
 
-// lists reports whether a client's list of keys has a key.
+// lists reports whether a client's key list includes a key. An empty list includes all.
 func lists(c cluster.SigningClient, h cluster.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
 }
 
-// free refuses names that another key has on any node, because such a conflict would keep keys from being copied. The names that
-// the key in was has already are not checked.
+// free refuses names that another key has on any node, because such a conflict would keep keys from being copied. Names that
+// the key was already has are not checked.
 func (v *view) free(to names, was cluster.Held) error {
 	want := to.held("")
 	taken := func(other cluster.Held) string {
@@ -108,14 +108,14 @@ func (v *view) renamedElsewhere(node, fingerprint string) bool {
 	return slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows) && v.slot.Sync.ByItself() && v.current(v.node, fingerprint)
 }
 
-// An effect is what a change does to one key.
+// An effect describes how a change affects one key.
 type effect struct {
 	key            *key // after the change
 	was, purpose   string
 	before, called cluster.Held
 }
 
-// judge returns the keys whose names or certificates differ after a change, unless the client may not do that to one of them.
+// judge returns the keys whose names or certificates differ after a change, or an error if the client may not cause that.
 func (v *view) judge(after *stock) (effects []effect, err error) {
 	for _, fp := range slices.Sorted(maps.Keys(v.keys)) {
 		old, now := v.keys[fp], after.keys[fp]
@@ -144,7 +144,7 @@ func sameCertificates(a, b *key) bool {
 	})
 }
 
-// purposeOf returns what the inventory will report of a key that had some purpose.
+// purposeOf returns the purpose that the inventory will report for a key whose previous purpose is was.
 func purposeOf(k *key, was string) string {
 	kind := keyforms.KindOf(k.Key, k.beside)
 	if len(k.beside) == 0 || kind == "" && keyforms.Undecided(hsm.Objects{Certificates: k.beside})[k.fingerprint] {
@@ -153,14 +153,16 @@ func purposeOf(k *key, was string) string {
 	return cmp.Or(kind, cluster.UseOther)
 }
 
-var errGivesKey = p11client.Errorf(p11client.KeyDenied, "this name would give the key to another client, which is for a crypto officer to decide: choose another name")
+var errGivesKey = p11client.Errorf(p11client.KeyDenied,
+	"this name would give the key to another client, which is for a crypto officer to decide: choose another name")
 
 func (v *view) judgeNames(e effect) error {
 	if e.before == e.called {
 		return nil
 	}
 	if !lists(v.client, e.called) {
-		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, and would lose the key %q with this change: a crypto officer can list the key by its fingerprint", v.client.Name, e.before.Label)
+		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, and would lose the key %q with this change: "+
+			"a crypto officer can list the key by its fingerprint", v.client.Name, e.before.Label)
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.state.SigningClients)) {
 		if other := v.state.SigningClients[name]; other.Slot == v.client.Slot && lists(other, e.called) && !lists(other, e.before) {
@@ -175,14 +177,16 @@ func (v *view) judgePurpose(e effect) error {
 	case e.purpose == e.was:
 		return nil
 	case keyforms.Stricter(e.purpose, e.was) == e.was && e.was != cluster.UseOther:
-		return p11client.Errorf(p11client.UseDenied, "the purpose of the key %s would change from %q to %q: only a crypto officer can do that, by importing a certificate", e.key.Name(), e.was, e.purpose)
+		return p11client.Errorf(p11client.UseDenied, "the purpose of the key %s would change from %q to %q: "+
+			"only a crypto officer can do that, by importing a certificate", e.key.Name(), e.was, e.purpose)
 	case !slices.Contains(v.client.Uses, e.purpose):
-		return p11client.Errorf(p11client.UseDenied, "the purpose of the key %s would become %q, and the client %s may not use such keys", e.key.Name(), e.purpose, v.client.Name)
+		return p11client.Errorf(p11client.UseDenied, "the purpose of the key %s would become %q, and the client %s may not use such keys",
+			e.key.Name(), e.purpose, v.client.Name)
 	}
 	return nil
 }
 
-// certifying is the act that gives a key a certificate. The slot's uses and the policies on purposes apply to it.
+// certifying returns the act that gives a key a certificate. The slot's uses and the policies on purposes apply to it.
 func certifying(k *key, purpose, detail string) acts.Act {
 	return acts.Act{Name: "certificate.import", Kinds: []string{purpose}, Key: k.named(), Detail: detail}
 }

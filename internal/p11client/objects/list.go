@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// barrierLimit is how long a listing waits for the leader. After that it is not complete, and the agent asks more nodes.
+// barrierLimit limits a listing's wait for the leader. After that the listing is incomplete, and the agent asks more nodes.
 const barrierLimit = 250 * time.Millisecond
 
 // list asks no HSM. A change is answered only once the state shows it, so a node that has caught up with the leader can tell from
@@ -44,7 +44,7 @@ func (o *Objects) catchUp(ctx context.Context, limit time.Duration) bool {
 	return o.around.CatchUp(ctx)
 }
 
-// latest returns a client as a later state has it. One that was revoked meanwhile may use no key.
+// latest returns the client as it is in the later state s. A client that was revoked meanwhile may use no key.
 func latest(s *cluster.State, client cluster.SigningClient) cluster.SigningClient {
 	if now, found := s.SigningClients[client.Name]; found && now.Created.Equal(client.Created) && now.Slot == client.Slot {
 		return now

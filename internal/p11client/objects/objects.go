@@ -1,4 +1,4 @@
-// Package objects is a node's side of what PKCS#11 clients see and change in their slot. It trusts nothing that a client sends.
+// Package objects implements the node's side of listing and changing a PKCS#11 client's objects. It trusts nothing that a client sends.
 package objects
 
 import (
@@ -15,20 +15,20 @@ import (
 	"github.com/keyferry/keyferry/node/signing"
 )
 
-// Around is what this package needs of the rest of the node.
+// Around holds this package's dependencies on the rest of the node.
 type Around struct {
 	Slots   Slots
 	Keys    *inventory.Keys
 	Clients *signing.Signing
 
 	Answers func(node string) bool
-	CatchUp func(context.Context) bool // waits until this node knows all that the leader has committed
-	Changed func(slot, what string)    // is told when applications on this node would find something else
+	CatchUp func(context.Context) bool // waits until this node has applied everything that the leader has committed
+	Changed func(slot, what string)    // is called when the objects that applications on this node see have changed
 }
 
 // Slots are the slots of this node.
 type Slots interface {
-	Token(slot string) (*hsm.Token, error) // refused where the slot is not open
+	Token(slot string) (*hsm.Token, error) // fails if the slot is not open
 }
 
 // Objects answers the clients of one node.
@@ -45,12 +45,12 @@ type Objects struct {
 	tokens map[string]*listed // by slot
 }
 
-// New returns the part. Its owner passes listings to Saw, and runs Follow and Sweep.
+// New returns the handlers of a node. The caller must pass listings to Saw, and run Follow and Sweep.
 func New(h *acts.Host, around Around) *Objects {
 	return &Objects{CopyLimit: copyLimit, h: h, around: around, temporaries: newTemporaries(h.Name()), tokens: map[string]*listed{}}
 }
 
-// Handle adds the operations on objects.
+// Handle registers the operations on objects.
 func (o *Objects) Handle(m *p11client.Mux) {
 	p11client.OpList.Handle(m, o.list)
 	p11client.OpGenerate.Handle(m, o.generate)
@@ -70,13 +70,13 @@ type listed struct {
 	shown map[string]shown // by client
 }
 
-// shown is a listing with what it was computed from.
+// shown is a listing with the view that it was computed from.
 type shown struct {
 	p11client.Listing
 	from *view
 }
 
-// Saw gets what is on a token whenever that has changed, before the cluster is told.
+// Saw receives a token's objects whenever they have changed, before they are reported to the cluster.
 func (o *Objects) Saw(slot string, objects hsm.Objects) {
 	token, err := o.around.Slots.Token(slot)
 	o.mu.Lock()

@@ -12,8 +12,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// pairNames are the names of a private key, and the label of its public key. Both have one ID: with two, programs and other nodes
-// would no longer see a pair.
+// pairNames holds the names of a private key, and the label of its public key. Both have the same ID, or else programs and
+// other nodes would no longer see a pair.
 type pairNames struct {
 	names
 	public string
@@ -60,7 +60,7 @@ func checkClass(c p11client.Class) error {
 	return nil
 }
 
-// planNames gives a pair other names on this node. The other nodes follow as they do when a local program renames it.
+// planNames plans to rename a pair on this node. The other nodes follow as they do when a local program renames it.
 func (c *change) planNames(k *key, n pairNames, act acts.Act) (plan, error) {
 	if was := k.names(); was.label == n.label && was.public == n.public && bytes.Equal(was.id, n.id) {
 		return unchanged(pair(k.Key, k.fingerprint)...), nil

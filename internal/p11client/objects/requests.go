@@ -26,7 +26,7 @@ type request struct {
 	err    error
 }
 
-// once runs f, unless the request is known. One that has failed without a change is forgotten, so that it can be tried again.
+// once runs f, unless the request is known. A request that failed without a change is forgotten, so that it can be retried.
 func (rs *requests) once(client string, id p11client.RequestID, f func() (p11client.Changed, error)) (p11client.Changed, error) {
 	r, first, err := rs.begin(client, id)
 	if err != nil {

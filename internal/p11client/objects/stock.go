@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// A stock is the private keys and certificates of a token, without Keyferry's own. It never changes.
+// A stock indexes the private keys and certificates of a token, except Keyferry's own. It is immutable.
 type stock struct {
 	objects hsm.Objects
 	keys    map[string]*key         // by fingerprint
@@ -25,11 +25,11 @@ type key struct {
 	hsm.Key
 	fingerprint string
 	certs       []*certificate    // its own and its issuers
-	beside      []hsm.Certificate // the same, as the token has them
+	beside      []hsm.Certificate // the same certificates, as stored on the token
 }
 
-// A certificate stands for all objects with its value. Nodes store an issuer once, whatever it is called, so only the value is the
-// same on all of them.
+// A certificate represents all objects with the same value. Nodes store an issuer once, whatever its names, so only the value is
+// the same on all of them.
 type certificate struct {
 	hsm.Certificate // the object that has the ID of the certified key, or else the first by name
 	ref             string
@@ -92,8 +92,8 @@ func (k *key) held() cluster.Held {
 	return cluster.Held{Fingerprint: k.fingerprint, Class: cluster.PrivateKey, ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
 }
 
-// pair returns what a client learns of a key. It has a public key even if the token has no such object, because ssh-agent and
-// crypto11 find a key by that.
+// pair returns the objects that a client sees for a key. They include a public key even if the token has no such object,
+// because ssh-agent and crypto11 use it to find the key.
 func pair(k hsm.Key, fingerprint string) []p11client.Object {
 	private := p11client.Object{Class: p11client.PrivateKey, Ref: fingerprint, Label: k.Label, ID: k.ID, Subject: k.Subject, Value: k.Public}
 	if k.Usage&hsm.UseSign != 0 {
@@ -114,7 +114,7 @@ func (c *certificate) object() p11client.Object {
 	return p11client.Object{Class: p11client.Certificate, Ref: c.ref, Label: c.Label, ID: c.ID, Value: c.DER}
 }
 
-// ordered returns a listing as it is once some orders are carried out.
+// ordered returns the listing as it will be after the orders are carried out.
 func ordered(o hsm.Objects, orders map[string]cluster.CertificateOrder) hsm.Objects {
 	o.Certificates = slices.DeleteFunc(slices.Clone(o.Certificates), func(c hsm.Certificate) bool {
 		_, changes := orders[keyforms.Digest(c.DER)]
@@ -132,7 +132,7 @@ func stored(o cluster.CertificateOrder) hsm.Certificate {
 	return hsm.Certificate{ID: o.ID, Label: string(o.Label), DER: o.DER}
 }
 
-// renamed returns a listing as it is once a key has other names. The certificates with its ID move with it.
+// renamed returns the listing as it will be after a key is renamed. The certificates with its ID get the new ID.
 func renamed(o hsm.Objects, k hsm.Key, to names) hsm.Objects {
 	o.Keys, o.Certificates = slices.Clone(o.Keys), slices.Clone(o.Certificates)
 	shared := false

@@ -19,9 +19,9 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// A temporary key is a token object with one of Keyferry's own IDs, so nothing lists, copies or backs it up. Unlike a session object,
-// it survives a restart of the module, and needs no C_CopyObject to be kept. Only this process knows whose it is: what it does not
-// know, it destroys.
+// A temporary key is a token object with one of Keyferry's own IDs, so nothing lists, copies or backs it up. Unlike a session
+// object, it survives a restart of the module, and needs no C_CopyObject to be kept. Only this process knows its owner, and
+// destroys the temporary keys that it does not know.
 
 const (
 	temporaryLife = time.Hour // after its last use
@@ -32,7 +32,7 @@ const (
 
 type temporary struct {
 	client cluster.SigningClient
-	names  pairNames // that the client sees
+	names  pairNames // as the client sees them
 	key    hsm.Key   // zero while it is being created
 	ref    string
 	used   time.Time
@@ -64,7 +64,7 @@ func newTemporaries(node string) temporaries {
 	return temporaries{prefix: "keyferry:session/" + node + "/", wake: make(chan struct{}, 1), byID: map[string]*temporary{}, slots: map[string]bool{}}
 }
 
-// reserve returns the ID for another key.
+// reserve returns the ID for a new temporary key.
 func (ts *temporaries) reserve(c cluster.SigningClient, n pairNames) (string, error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -75,7 +75,8 @@ func (ts *temporaries) reserve(c cluster.SigningClient, n pairNames) (string, er
 		}
 	}
 	if own >= mostOfClient || len(ts.byID) >= mostOfNode {
-		return "", p11client.Errorf(p11client.Unavailable, "this node has %d session keys, %d of them of the client %s, and takes no more: destroy some first", len(ts.byID), own, c.Name)
+		return "", p11client.Errorf(p11client.Unavailable, "this node has %d session keys, %d of them of the client %s, and takes no more: "+
+			"destroy some first", len(ts.byID), own, c.Name)
 	}
 	id := ts.prefix + rand.Text()[:12]
 	ts.byID[id] = &temporary{client: c, names: n}
@@ -108,7 +109,7 @@ func (ts *temporaries) use(c cluster.SigningClient, fingerprint string, now time
 	return temporary{}, false
 }
 
-// forget leaves a key to the next sweep, if it still has that ID.
+// forget leaves the key with this ID to be destroyed by the next sweep.
 func (ts *temporaries) forget(id string) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -123,7 +124,7 @@ func (ts *temporaries) nudge() {
 	}
 }
 
-// saw takes the references from a listing, and notices keys of an earlier process.
+// saw updates the references from a listing, and detects keys left by an earlier process.
 func (ts *temporaries) saw(slot string, o hsm.Objects) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -171,7 +172,7 @@ func (o *Objects) Temporary(c cluster.SigningClient, fingerprint string) (hsm.Ke
 	return t.key, found
 }
 
-// Sweep destroys the temporary keys that have ended, until ctx ends.
+// Sweep destroys expired temporary keys until ctx ends.
 func (o *Objects) Sweep(ctx context.Context) {
 	for {
 		select {
@@ -228,7 +229,7 @@ func (c *change) planTemporary(spec hsm.KeySpec, n pairNames) (plan, error) {
 		k, err := c.token.Generate(ctx, spec)
 		if err != nil || string(k.ID) != id {
 			c.o.temporaries.forget(id)
-			return nil, acts.Refusing(notCreated(cmp.Or(err, errors.New("it does not keep the ID")))) // the sweep removes what there may be
+			return nil, acts.Refusing(notCreated(cmp.Or(err, errors.New("it does not keep the ID")))) // the sweep removes any remains
 		}
 		return c.o.temporaries.created(k, c.o.h.Now()).objects(), nil
 	}}, nil

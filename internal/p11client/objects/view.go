@@ -42,7 +42,7 @@ func shared[V any](a, b map[string]V) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }
 
-// inventories are the reports of all nodes on the slot.
+// inventories returns the reports of all nodes on the slot.
 func (v *view) inventories() map[string]cluster.Inventory { return v.state.Keys[v.client.Slot] }
 
 // reported returns a key as this node has reported it, or else as the first other node has.
@@ -111,8 +111,8 @@ func (v *view) current(node, fingerprint string) bool {
 	return has && !slices.ContainsFunc(v.reports.Differences(node, fingerprint), reconcile.Difference.Follows)
 }
 
-// complete reports whether the token has all that the state shows of the client's objects on any participating node. Keys that are
-// to be destroyed need not be gone, because they are hidden.
+// complete reports whether the token has all of the client's objects that the state shows on any participating node. Keys that
+// are to be destroyed need not be gone, because they are hidden.
 func (v *view) complete() bool {
 	mine := v.inventories()[v.node]
 	if !v.slot.Takes(v.node) || mine.Reported.IsZero() || len(mine.Orders) > 0 || v.objects.Unread > 0 {
@@ -131,7 +131,7 @@ func (v *view) complete() bool {
 	return true
 }
 
-// follows reports whether a node takes the changes that are made on another.
+// follows reports whether node accepts the changes that are made on source.
 func (v *view) follows(node, source string) bool {
 	return node == source || v.slot.Takes(node) && v.state.Trusts(node, source) && v.slot.Seats[node].Receiver != ""
 }

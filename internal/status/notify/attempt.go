@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	maxLetters = 100 // in one parcel
+	maxLetters = 100 // in one batch
 	maxSenders = 3   // nodes that try in one attempt
 )
 
-// An attempt delivers what is due to one recipient.
+// An attempt delivers the due notices to one recipient.
 type attempt struct {
 	recipient string
 	senders   []string
@@ -22,7 +22,7 @@ type attempt struct {
 	letters   []Letter // one for each notice
 }
 
-// plan returns the attempts that are due, from what is written in the ledger.
+// plan returns the attempts that are due according to the ledger.
 func (b *book) plan(s Standing) (list []attempt) {
 	l, at, t := edit(b.keeper.read()), time.Now(), b.r.timing
 	for _, r := range l.Recipients {
@@ -31,7 +31,7 @@ func (b *book) plan(s Standing) (list []attempt) {
 		}
 		repeat := r.Repeat > 0 && (r.Failures > 0 || at.Sub(b.repeated[r.Name]) > r.Repeat-t.Every)
 		due, retry, wait := l.due(r, repeat), b.retries.of(r.Name), r.Next.Sub(at)
-		// A longer wait than MaxRetry is by a clock that was set back.
+		// A wait longer than MaxRetry means that a clock was set back.
 		if len(due) == 0 || wait > 0 && wait <= t.MaxRetry && !retry.changed(due) {
 			continue
 		}
@@ -51,7 +51,7 @@ func (b *book) plan(s Standing) (list []attempt) {
 	return list
 }
 
-// senders are the nodes that try: first the one that succeeded last, then this one. After a failure the next ones have their turn.
+// senders returns the nodes to try: first the one that succeeded last, then this one. The selection rotates after a failure.
 func senders(r cluster.NoticeRecipient, self string, answering []string) []string {
 	var nodes []string
 	for _, node := range slices.Concat([]string{r.By, self}, r.Nodes) {
@@ -65,7 +65,7 @@ func senders(r cluster.NoticeRecipient, self string, answering []string) []strin
 	return slices.Concat(nodes, nodes)[max(r.Failures, 0)*maxSenders%len(nodes):][:maxSenders]
 }
 
-// letter words a notice: as the last look did or, if that did not find it, by its kind.
+// letter builds the message for a notice, with the text from the last check or, if that did not find it, the text for its kind.
 func (b *book) letter(n cluster.Notice, clusterName string) Letter {
 	f, found := b.found[n.ID]
 	if !found || !n.Ended.IsZero() {
@@ -78,7 +78,7 @@ func (b *book) letter(n cluster.Notice, clusterName string) Letter {
 		Text: f.Wording.Text, Remedy: f.Wording.Remedy, URL: f.Wording.URL, Began: n.Began, Ended: n.Ended}}
 }
 
-// run sends parcel after parcel. When a node fails, the next one goes on.
+// run sends the messages in batches. When a node fails, the next one continues.
 func (a attempt) run(ctx context.Context, r *Reporter) result {
 	res, done := result{recipient: a.recipient}, 0
 	for _, node := range a.senders {

@@ -10,14 +10,14 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A book keeps one ledger: it asks the nodes, writes down what has begun and ended, has it sent, and writes down what has arrived.
-// Only run touches its fields.
+// A book maintains one ledger: it polls the nodes, records problems that begin and end, sends the messages, and records the
+// deliveries. Only run accesses its fields.
 type book struct {
 	r      *Reporter
 	keeper keeper
 
 	quiet    map[string]time.Time // see follow
-	found    map[string]Finding   // by ID, at the last look
+	found    map[string]Finding   // by ID, from the last check
 	nextLook time.Time
 	repeated map[string]time.Time // by recipient
 	retries  retries
@@ -27,11 +27,11 @@ type book struct {
 }
 
 const (
-	// A look at 100,000 keys takes long, so the pause after one is lookShare times as long, up to maxPause.
+	// Checking 100,000 keys is slow, so the pause after a check is lookShare times its duration, up to maxPause.
 	lookShare = 30
 	maxPause  = 5 * time.Minute
 
-	// stopTime is how long a daemon that stops waits for attempts under way, and then to record them.
+	// stopTime limits a stopping daemon's wait for running attempts, and again the time to record them.
 	stopTime = 2 * time.Second
 )
 
@@ -65,7 +65,7 @@ func (b *book) run(ctx context.Context) {
 	}
 }
 
-// stop records what has arrived, so that the next leader does not send it again.
+// stop records completed deliveries, so that the next leader does not repeat them.
 func (b *book) stop(ctx context.Context) {
 	over := time.After(stopTime)
 	for waits := true; waits && len(b.results) < len(b.busy); {
@@ -87,7 +87,7 @@ func (b *book) round(ctx context.Context) []attempt {
 	s := b.r.host.Standing()
 	d := b.keeper.duty(s)
 	if d == idle || len(b.r.Outlets())+len(s.Notifying)+len(b.keeper.read().Recipients) == 0 {
-		for _, res := range b.results { // what could not be recorded is sent again by the next leader
+		for _, res := range b.results { // the next leader resends deliveries that could not be recorded
 			delete(b.busy, res.recipient)
 		}
 		b.found, b.results = nil, nil
@@ -99,7 +99,7 @@ func (b *book) round(ctx context.Context) []attempt {
 	if !time.Now().Before(b.nextLook) {
 		b.look(ctx, s, d)
 	}
-	if s = b.r.host.Standing(); b.keeper.duty(s) == idle { // it has lost the lead meanwhile
+	if s = b.r.host.Standing(); b.keeper.duty(s) == idle { // leadership was lost meanwhile
 		return nil
 	}
 	return b.plan(s)
@@ -120,7 +120,7 @@ func (b *book) change(ctx context.Context, before cluster.Notices, edits func(*l
 	return true
 }
 
-// record writes down the results of attempts, also after the node has lost the lead. Until then their recipients get nothing.
+// record stores the results of attempts, even after the node has lost leadership. Until then their recipients get nothing.
 func (b *book) record(ctx context.Context) {
 	if len(b.results) == 0 || !b.change(ctx, b.keeper.read(), func(l *ledger) {
 		for _, res := range b.results {
@@ -135,7 +135,7 @@ func (b *book) record(ctx context.Context) {
 	b.results = nil
 }
 
-// look observes the cluster and follows that in the ledger.
+// look checks the cluster for problems and updates the ledger.
 func (b *book) look(ctx context.Context, s Standing, d duty) {
 	before, elsewhere := b.keeper.read(), b.keeper.elsewhere()
 	o := b.observe(ctx, s, d, edit(before).open())
@@ -174,7 +174,7 @@ func (b *book) setQuiet(quiet map[string]time.Time) {
 	b.quiet, b.r.absent[b.keeper] = quiet, slices.Collect(maps.Keys(quiet))
 }
 
-// observe asks this node and the others. Only the witness of a notice can say that it is over.
+// observe polls this node and the others. Only the witness of a notice can report that it is resolved.
 func (b *book) observe(ctx context.Context, s Standing, d duty, open map[string]cluster.Notice) observation {
 	witnessed := map[string][]cluster.Notice{}
 	for _, n := range open {
@@ -211,7 +211,7 @@ func (b *book) observe(ctx context.Context, s Standing, d duty, open map[string]
 	return o
 }
 
-// sends reports whether the ledger has a recipient of a node.
+// sends reports whether the ledger has a recipient that is configured on node.
 func (b *book) sends(node string) bool {
 	return slices.ContainsFunc(b.keeper.read().Recipients, func(r cluster.NoticeRecipient) bool { return slices.Contains(r.Nodes, node) })
 }

@@ -7,31 +7,31 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A Host is the node as its Reporter sees it.
+// A Host gives a Reporter access to its node.
 type Host interface {
 	Standing() Standing
 
-	// Look lists the problems that only this node knows of or, with all, those of its status page. It also says which of the open
-	// notices are verified to be over.
+	// Look returns the problems that only this node knows of or, if all is set, those of its status page. It also returns
+	// the open notices that are verified to be resolved.
 	Look(all bool, open []cluster.Notice) Sight
 
-	// Describe words a notice without having seen its problem.
+	// Describe returns the text for a notice whose problem this node has not seen.
 	Describe(cluster.Notice) Wording
 
 	// Ask and Deliver call Answer and Send on another node.
 	Ask(ctx context.Context, node string, q Question) (Report, error)
 	Deliver(ctx context.Context, node string, p Parcel) error
 
-	// Shared is the replicated ledger, and Share changes it.
+	// Shared returns the replicated ledger, and Share changes it.
 	Shared() cluster.Notices
 	Share(context.Context, *cluster.RecordNotices) error
 
-	// Kept is the node's own ledger as Keep has stored it.
+	// Kept returns the node's own ledger, which Keep stores.
 	Kept() (cluster.Notices, error)
 	Keep(cluster.Notices) error
 }
 
-// Standing is a node's place in its cluster at one moment.
+// Standing is a snapshot of a node's role and of the members of its cluster.
 type Standing struct {
 	Cluster   string
 	Role      Role
@@ -40,7 +40,7 @@ type Standing struct {
 	Notifying []string // those of them that have recipients
 }
 
-// A Role says what a node reports.
+// A Role determines which problems a node reports.
 type Role int
 
 // Roles.
@@ -49,10 +49,10 @@ const (
 	Leader               // all problems, in the replicated ledger
 	StandIn              // all problems, in its own ledger: older nodes cannot replicate one
 	Alone                // its own problems, in its own ledger: it is sealed or has no majority
-	Outside              // only that it no longer watches what it has reported: it was removed, or is no member yet
+	Outside              // only the end of its open notices: it was removed, or is not yet a member
 )
 
-// Kinds with rules of their own.
+// Kinds of notices that have special rules.
 const (
 	KindApproval  = "approval_waiting"
 	KindRecipient = "recipient_fails"
@@ -65,36 +65,36 @@ type Finding struct {
 	Node     string  `json:"node,omitempty"`
 	Subject  string  `json:"subject,omitempty"`
 	Severity string  `json:"severity"`
-	Witness  string  `json:"witness,omitempty"` // the node that has found it, if no other can
-	Passing  bool    `json:"passing,omitempty"` // it usually ends without help
+	Witness  string  `json:"witness,omitempty"` // the node that found it, if no other node can
+	Passing  bool    `json:"passing,omitempty"` // it usually ends without intervention
 	Wording  Wording `json:"wording"`           // without key labels
 	Labeled  Wording `json:"labeled,omitzero"`  // as on the status page, if that can name keys
 }
 
-// A Wording is what people read of a problem.
+// A Wording is the text that users read about a problem.
 type Wording struct {
 	Text   string `json:"text"`
 	Remedy string `json:"remedy,omitempty"`
 	URL    string `json:"url,omitempty"`
 }
 
-// A Sight is what a node sees. A problem that is in neither list may or may not exist.
+// A Sight is the result of one node's check. A problem that is in neither list may or may not exist.
 type Sight struct {
 	Found []Finding `json:"found,omitempty"` // the most urgent first
 	Over  []string  `json:"over,omitempty"`  // IDs
 }
 
-// A Question asks a node for its recipients and, with Look, for its problems.
+// A Question asks a node for its recipients and, optionally, for its problems.
 type Question struct {
 	Look bool             `json:"look"`
-	Open []cluster.Notice `json:"open,omitempty"` // of which it is the witness
+	Open []cluster.Notice `json:"open,omitempty"` // the notices of which the node is the witness
 }
 
 // A Report answers a Question.
 type Report struct {
 	Sight
 	Outlets []Outlet `json:"outlets"`
-	Absent  []string `json:"absent,omitempty"` // without Look: the keys of notices that it will end unless their problems return
+	Absent  []string `json:"absent,omitempty"` // only if problems were not requested: the keys of notices that end unless their problems return
 }
 
 // An Outlet is a recipient on one node, with the last results since that node started. It is shown, but not replicated.
@@ -115,26 +115,26 @@ type Outlet struct {
 	Renewed   time.Time `json:"renewed,omitzero"`  // when its settings were last read, or it last accepted a test
 }
 
-// A Parcel has messages for one recipient.
+// A Parcel holds messages for one recipient.
 type Parcel struct {
 	Recipient string   `json:"recipient"`
 	Letters   []Letter `json:"letters"`
 }
 
-// A Letter is a message without key labels. The node that sends it uses Labeled instead if its own file allows that.
+// A Letter holds a message without key labels. The sending node uses Labeled instead if its own configuration allows that.
 type Letter struct {
 	Message Message `json:"message"`
 	Labeled Wording `json:"labeled,omitzero"`
 }
 
-// Timing is how long a Reporter waits. docs/guides/notifications.md explains the defaults.
+// Timing holds the delays of a Reporter. docs/guides/notifications.md explains the defaults.
 type Timing struct {
-	Every    time.Duration // between two looks
+	Every    time.Duration // between two checks
 	Bad      time.Duration // how long a problem of that severity must last to be reported
-	Other    time.Duration // likewise for the lesser ones
-	Passing  time.Duration // and for those that usually end without help
-	Clear    time.Duration // how long it must be over for its end to be reported
-	Settle   time.Duration // how long a node must have run to know that something is over
+	Other    time.Duration // likewise for lower severities
+	Passing  time.Duration // likewise for problems that usually end without intervention
+	Clear    time.Duration // how long a problem must be resolved for its end to be reported
+	Settle   time.Duration // how long a node must have run to know that a problem is resolved
 	Retry    time.Duration // after the first failure; it doubles with each further one
 	MaxRetry time.Duration
 	Expire   time.Duration // how long an end is kept for a recipient that fails

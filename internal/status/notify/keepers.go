@@ -8,29 +8,29 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A keeper is where a ledger is, and what belongs in it.
+// A keeper stores a ledger, and decides which notices belong in it.
 type keeper interface {
 	read() cluster.Notices
 	write(ctx context.Context, changes []*cluster.RecordNotices) error
 
-	// duty says what this node does with the ledger now.
+	// duty returns this node's current responsibility for the ledger.
 	duty(s Standing) duty
 
-	// elsewhere returns, by ID, the open notices of another ledger that makes them needless in this one.
+	// elsewhere returns, by ID, the open notices of another ledger, which this one need not duplicate.
 	elsewhere() map[string]cluster.Notice
 }
 
-// A duty is how much a node does with a ledger. Each includes those before it.
+// A duty is a node's level of responsibility for a ledger. Each level includes those before it.
 type duty int
 
 const (
 	idle      duty = iota
-	finish         // follow what it has reported to its end
+	finish         // track reported notices until they end
 	reportOwn      // begin notices for the node's own problems
 	reportAll
 )
 
-// sharedKeeper has the replicated ledger.
+// sharedKeeper stores the replicated ledger.
 type sharedKeeper struct{ r *Reporter }
 
 func (k sharedKeeper) read() cluster.Notices                { return k.r.host.Shared() }
@@ -63,7 +63,7 @@ func (k sharedKeeper) setUnshared(failed bool) {
 	k.r.unshared = failed
 }
 
-// ownKeeper has the node's own ledger, for the times when the replicated one cannot be written.
+// ownKeeper stores the node's own ledger, which is used while the replicated one cannot be written.
 type ownKeeper struct{ r *Reporter }
 
 func (k ownKeeper) read() cluster.Notices { return k.r.ownLedger() }
@@ -84,7 +84,7 @@ func (k ownKeeper) duty(s Standing) duty {
 	return idle
 }
 
-// write goes on in memory if the disk fails: that may be the very problem to report.
+// write continues in memory if the disk fails, because that may be the problem to report.
 func (k ownKeeper) write(_ context.Context, changes []*cluster.RecordNotices) (err error) {
 	if len(changes) == 0 {
 		return nil
@@ -104,7 +104,7 @@ func (k ownKeeper) write(_ context.Context, changes []*cluster.RecordNotices) (e
 	return nil
 }
 
-// leave drops the notices that another ledger has told to the same recipients. It will tell them the end, too.
+// leave drops the notices that another ledger has sent to the same recipients. That ledger also sends their end.
 func (l *ledger) leave(elsewhere map[string]cluster.Notice) {
 	for id, n := range l.open() {
 		other := elsewhere[id]

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// The rules by which a ledger changes. They read no clock and do no I/O.
+// The functions in this file read no clock and do no I/O.
 
 // A ledger is a copy of cluster.Notices that may be changed. The slices in its entries are shared with the original.
 type ledger cluster.Notices
@@ -21,7 +21,7 @@ func edit(n cluster.Notices) *ledger {
 	return l
 }
 
-// changes returns the commands that turn before into l. What makes room comes first.
+// changes returns the commands that turn before into l. Removals come first, to make room.
 func (l *ledger) changes(before cluster.Notices) (list []*cluster.RecordNotices) {
 	var last *cluster.RecordNotices
 	command := func() *cluster.RecordNotices {
@@ -69,10 +69,10 @@ func (l *ledger) recipient(name string) *cluster.NoticeRecipient {
 
 var severities = []string{"info", "warn", "bad"}
 
-// rank is higher for what is more urgent, and -1 for what is no severity.
+// rank returns a higher number for a more urgent severity, and -1 for an unknown one.
 func rank(severity string) int { return slices.Index(severities, severity) }
 
-// wants reports whether a recipient is told about a notice. It is always told of its own failure, so that a delivery can end that.
+// wants reports whether a recipient gets a notice. It always gets the notice of its own failure, so that a delivery can end that.
 func wants(r cluster.NoticeRecipient, n cluster.Notice) bool {
 	if n.Kind == KindApproval {
 		return r.Approvals
@@ -87,7 +87,7 @@ func aboutItself(r cluster.NoticeRecipient, n cluster.Notice) bool {
 // Failing reports whether a recipient has failed so often that this is a problem.
 func Failing(r cluster.NoticeRecipient) bool { return r.Failures >= 4 }
 
-// An observation is what the nodes have said in one round.
+// An observation combines the reports of the nodes in one round.
 type observation struct {
 	now     time.Time
 	outlets map[string][]Outlet // of each node that has answered
@@ -97,8 +97,8 @@ type observation struct {
 	admits  func(Finding) bool // whether a notice for it may begin, or be raised, in this ledger
 }
 
-// meet brings the recipients up to date. A node that has not answered keeps those it had: they are owed messages all the same.
-// Where the files of two nodes differ, a recipient gets what either asks for.
+// meet updates the recipients. A node that has not answered keeps its recipients, because their messages are still due.
+// If the configurations of two nodes differ, a recipient gets the messages that either selects.
 func (l *ledger) meet(o observation) {
 	met := map[string]cluster.NoticeRecipient{}
 	for _, r := range l.Recipients {
@@ -133,8 +133,8 @@ func (l *ledger) meet(o observation) {
 	}
 }
 
-// follow begins, raises and ends notices. quiet has, by key, since when a problem has been absent; follow returns it for the
-// next round. It is not in the ledger, so a new leader waits the whole time again. left counts the findings that had no room.
+// follow begins, raises and ends notices. quiet maps a key to the time since which its problem is absent; next replaces it in
+// the next round. It is not in the ledger, so a new leader waits the whole time again. left counts the problems that had no room.
 func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (next map[string]time.Time, left int) {
 	open, found := l.open(), map[string]bool{}
 	for _, f := range o.found {
@@ -153,7 +153,7 @@ func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (ne
 		if !known || o.over[f.ID] || o.gone(n.Witness) {
 			n.Witness = f.Witness
 		}
-		// A beginning in the future is by the clock of another leader.
+		// A start time in the future comes from another leader's clock.
 		n.Raised = n.Raised || o.now.Sub(n.Began).Abs() >= t.hold(f)
 		open[f.ID], l.List[n.Key()], found[f.ID] = n, n, true
 	}
@@ -165,7 +165,7 @@ func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (ne
 		case o.gone(n.Node) || o.gone(n.Witness):
 			n.Removed = cmp.Or(n.Witness, n.Node)
 			l.end(n, o.now)
-		case n.Raised && !o.over[id]: // out of sight is not over
+		case n.Raised && !o.over[id]: // a problem that is not observed may still exist
 		case n.Kind == KindApproval || o.now.Sub(since) >= t.Clear:
 			l.end(n, since)
 		default:
@@ -175,10 +175,10 @@ func (l *ledger) follow(o observation, t Timing, quiet map[string]time.Time) (ne
 	return next, left
 }
 
-// room is how many notices may be open when one of a severity begins. It keeps room for more urgent ones, and for ends.
+// room returns the limit of open notices for a new one of this severity. It leaves room for more urgent notices, and for ends.
 func room(severity string) int { return cluster.MaxNotices * (2 + rank(severity)) / 5 }
 
-// hold is how long a problem must last to be reported.
+// hold returns how long a problem must last to be reported.
 func (t Timing) hold(f Finding) time.Duration {
 	switch {
 	case f.Kind == KindApproval:
@@ -191,7 +191,7 @@ func (t Timing) hold(f Finding) time.Duration {
 	return t.Other
 }
 
-// end owes the end to all who know of the notice or should: its beginning may have arrived without that being recorded.
+// end queues the end for all recipients that got the notice or should have: a delivery may have succeeded without being recorded.
 func (l *ledger) end(n cluster.Notice, at time.Time) {
 	if n.Ended = at; at.Before(n.Began) {
 		n.Ended = n.Began
@@ -204,7 +204,7 @@ func (l *ledger) end(n cluster.Notice, at time.Time) {
 	l.List[n.Key()] = n
 }
 
-// tidy drops what nobody is owed, and the oldest ends if there is no room. It returns how many ends are lost by that.
+// tidy drops notices that no recipient is waiting for, and the oldest ends if there is no room. It returns the number of lost ends.
 func (l *ledger) tidy(now time.Time, t Timing) (lost int) {
 	unknown := func(name string) bool { return l.recipient(name) == nil }
 	var ended []cluster.Notice
@@ -228,7 +228,7 @@ func (l *ledger) tidy(now time.Time, t Timing) (lost int) {
 	return lost
 }
 
-// without returns names without some. It leaves the slice as it is.
+// without returns the names for which drop is false. It does not modify the slice.
 func without(names []string, drop func(string) bool) []string {
 	if !slices.ContainsFunc(names, drop) {
 		return names
@@ -239,7 +239,7 @@ func without(names []string, drop func(string) bool) []string {
 	return names
 }
 
-// due lists what a recipient has to be told, oldest first; with repeat, also what it knows.
+// due returns the notices to send to a recipient, oldest first. With repeat, it includes open notices that were already sent.
 func (l *ledger) due(r cluster.NoticeRecipient, repeat bool) (list []cluster.Notice) {
 	for _, n := range l.List {
 		again := repeat || Failing(r) && aboutItself(r, n)
@@ -255,7 +255,7 @@ func oldestFirst(a, b cluster.Notice) int {
 	return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.ID, b.ID))
 }
 
-// A result is how one attempt to deliver has ended.
+// A result is the outcome of one delivery attempt.
 type result struct {
 	recipient string
 	accepted  []cluster.Notice // as they were when they were sent

@@ -1,4 +1,4 @@
-// Package notify decides which problems and waiting approvals people are told about, and when.
+// Package notify decides which problems and pending approvals are sent to recipients, and when.
 package notify
 
 import (
@@ -12,27 +12,27 @@ type Message struct {
 	Kind     string // a code such as slot_closed
 	Severity string // bad, warn or info
 	Cluster  string
-	Node     string // that it concerns; empty for the whole cluster
+	Node     string // the affected node; empty for the whole cluster
 	Subject  string // the slot, application or destination that it concerns, if any
 	Text     string
-	Remedy   string // empty in an end
+	Remedy   string // empty when the problem has ended
 	URL      string // of the page where it can be dealt with
 	Began    time.Time
 	Ended    time.Time // zero while it lasts
 	Sender   string    // the node that sends it
-	Test     bool      // somebody asked for a test message
+	Test     bool      // a user requested a test message
 }
 
 // A Recipient is a mail or webhook destination from the configuration file.
 type Recipient struct {
 	Name      string // the same name on several nodes is one recipient
 	Kind      string // mail, json, slack, teams or alertmanager
-	Where     string // what pages may show of its address: never a secret
-	Severity  string // the least that it is told about
-	Approvals bool   // it is told about waiting approvals
+	Where     string // the part of its address that pages may show; never a secret
+	Severity  string // the lowest severity that it receives
+	Approvals bool   // it receives pending approvals
 	KeyLabels bool   // messages may name keys
 
-	// Repeat is how often open problems must be sent again, for a receiver that forgets them. Zero: never.
+	// Repeat is the interval at which open problems are sent again, for a receiver that forgets them. Zero means never.
 	Repeat time.Duration
 
 	// Send returns nil only if the receiver has accepted all messages. Its errors contain no secrets.

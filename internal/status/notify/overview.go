@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// An Overview is how notifications stand, for the console and the API.
+// An Overview is the state of notifications, for the console and the API.
 type Overview struct {
 	Recipients []RecipientView `json:"recipients"`
 	Notices    []NoticeView    `json:"notices"` // oldest first
@@ -27,7 +27,7 @@ type RecipientView struct {
 	By        string    `json:"delivered_by,omitempty"`
 	Failures  int       `json:"failures"` // the number of failed attempts in a row
 	Next      time.Time `json:"next_attempt,omitzero"`
-	Waiting   int       `json:"waiting"` // messages that it has not got yet
+	Waiting   int       `json:"waiting"` // the number of messages that it has not received yet
 }
 
 // A NoticeView is a problem that is open, or whose end has not reached all recipients.
@@ -41,7 +41,7 @@ type NoticeView struct {
 	Held     bool      `json:"held"`   // it has not lasted long enough to be reported
 	Absent   bool      `json:"absent"` // the last check did not find it, and it ends unless it returns
 	Told     []string  `json:"told,omitempty"`
-	Waiting  []string  `json:"waiting_for,omitempty"` // recipients that have not got it yet
+	Waiting  []string  `json:"waiting_for,omitempty"` // recipients that have not received it yet
 }
 
 // Fails reports whether the recipient cannot be reached: its last attempt has failed, or no node that has it answers.
@@ -49,10 +49,10 @@ func (v RecipientView) Fails() bool {
 	return v.Failures > 0 || len(v.Outlets) == 0 || slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Partial || o.Failed.After(v.Delivered) })
 }
 
-// Due reports whether the time of the next attempt has come. It may be under way.
+// Due reports whether the next attempt is due. It may already be running.
 func (v RecipientView) Due() bool { return !v.Next.IsZero() && !v.Next.After(time.Now()) }
 
-// State says how far a notice has come.
+// State describes the delivery status of the notice.
 func (v NoticeView) State() string {
 	told, waiting := strings.Join(v.Told, ", "), strings.Join(v.Waiting, ", ")
 	switch {
@@ -74,7 +74,7 @@ func (v NoticeView) State() string {
 	return "No recipient asks for this"
 }
 
-// Overview combines the ledgers with what the nodes say of their recipients.
+// Overview combines the ledgers with the nodes' reports on their recipients.
 func (r *Reporter) Overview(ctx context.Context) Overview {
 	s := r.host.Standing()
 	questions := map[string]Question{}
@@ -128,7 +128,8 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		}
 		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
 			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to cluster.NoticeRecipient) bool { return wants(to, n) })
-			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended, wanted && !n.Raised, wanted && absent[n.Key()], n.Told, waiting[n.Key()]})
+			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended,
+				wanted && !n.Raised, wanted && absent[n.Key()], n.Told, waiting[n.Key()]})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(views)) {
@@ -155,7 +156,8 @@ type TestResult struct {
 // Test sends a test message to each of the recipients: from this node if it has the recipient, otherwise from one that has.
 // There is no second try, which would hide the failure.
 func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by cluster.Actor, url string) []TestResult {
-	m := Message{ID: "test-" + strings.ToLower(rand.Text()[:12]), Kind: "test", Severity: "info", Cluster: r.host.Standing().Cluster, Began: now(), URL: url, Test: true,
+	m := Message{ID: "test-" + strings.ToLower(rand.Text()[:12]), Kind: "test", Severity: "info", Cluster: r.host.Standing().Cluster,
+		Began: now(), URL: url, Test: true,
 		Text: by.Name + " has asked for this test message.", Remedy: "There is nothing to do."}
 	results := make([]TestResult, len(recipients))
 	var tests sync.WaitGroup

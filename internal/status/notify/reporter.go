@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// A Reporter is one node's part in notifications: it answers the leader, sends for it, and reports when that is its Role.
+// A Reporter handles notifications on one node: it answers the leader, sends on its behalf, and reports as its Role requires.
 type Reporter struct {
 	node   string
 	host   Host
@@ -27,7 +27,7 @@ type Reporter struct {
 	absent     map[keeper][]string // see Report.Absent
 }
 
-// NewReporter prepares the reporter of a node, without recipients.
+// NewReporter returns the reporter of a node, without recipients.
 func NewReporter(node string, host Host, timing Timing, log *slog.Logger) *Reporter {
 	r := &Reporter{node: node, host: host, timing: timing, log: log, absent: map[keeper][]string{}}
 	var err error
@@ -44,7 +44,8 @@ func (r *Reporter) SetRecipients(list []Recipient) {
 	before := r.outlets
 	r.recipients, r.outlets = list, nil
 	for _, to := range list {
-		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals, KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now()}
+		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals,
+			KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now()}
 		if i := slices.IndexFunc(before, out.same); i >= 0 {
 			out.Delivered, out.Failed, out.Error, out.Partial = before[i].Delivered, before[i].Failed, before[i].Error, before[i].Partial
 		}
@@ -82,10 +83,10 @@ func (r *Reporter) Run(ctx context.Context) {
 	books.Wait()
 }
 
-// maxReported bounds the findings in a Report, so that it fits into an answer of a node.
+// maxReported limits the problems in a Report, so that it fits into a node's reply.
 const maxReported = 200
 
-// Answer tells another node of this one's recipients and problems.
+// Answer returns this node's recipients and problems, for another node.
 func (r *Reporter) Answer(q Question) Report {
 	report := Report{Outlets: r.Outlets()}
 	if q.Look {
@@ -106,7 +107,7 @@ const (
 	sendTime = time.Minute     // for one parcel
 )
 
-// ask asks nodes at the same time, and returns the reports of those that have answered.
+// ask queries nodes concurrently, and returns the reports of those that answered.
 func (r *Reporter) ask(ctx context.Context, questions map[string]Question) map[string]Report {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
@@ -129,7 +130,7 @@ func (r *Reporter) ask(ctx context.Context, questions map[string]Question) map[s
 	return reports
 }
 
-// Send hands a parcel to a recipient of this node.
+// Send sends a batch of messages to a recipient of this node.
 func (r *Reporter) Send(ctx context.Context, p Parcel) error {
 	r.mu.Lock()
 	recipients, outlets := r.recipients, slices.Clone(r.outlets)
@@ -158,7 +159,7 @@ func (r *Reporter) Send(ctx context.Context, p Parcel) error {
 	return err
 }
 
-// sent keeps the result of an attempt, unless a reload has replaced the recipient meanwhile.
+// sent records the result of an attempt, unless a reload has replaced the recipient meanwhile.
 func (r *Reporter) sent(to Outlet, err error, partial, test bool) {
 	if err != nil { // its text names addresses and servers, which must stay out of logs and support bundles
 		r.log.Warn(`a notification was not delivered: "keyferry notifications" shows the cause`, "recipient", to.Name)
@@ -178,7 +179,7 @@ func (r *Reporter) sent(to Outlet, err error, partial, test bool) {
 	}
 }
 
-// deliver has a node send a parcel.
+// deliver sends a batch through the given node.
 func (r *Reporter) deliver(ctx context.Context, node string, p Parcel) error {
 	if node == r.node {
 		return r.Send(ctx, p)
@@ -188,5 +189,5 @@ func (r *Reporter) deliver(ctx context.Context, node string, p Parcel) error {
 	return r.host.Deliver(ctx, node, p)
 }
 
-// now is the time as a ledger has it after it was stored.
+// now returns the current time with the precision of a stored ledger.
 func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }

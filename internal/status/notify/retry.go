@@ -7,17 +7,17 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// retries has, by recipient, what has changed since its last attempt. The wait after a failure holds only while nothing has.
-// It is not in the ledger, so a new leader tries at once.
+// retries tracks, by recipient, the changes since its last attempt. The backoff after a failure applies only while there are
+// none. It is not in the ledger, so a new leader retries immediately.
 type retries map[string]*retry
 
 type retry struct {
 	tried   map[news]bool        // in the last attempt
 	renewed map[string]time.Time // Outlet.Renewed by node; only compared with itself, since clocks differ
-	hopeful string               // a node that has renewed the recipient since the last attempt
+	hopeful string               // a node that has reloaded or successfully tested the recipient since the last attempt
 }
 
-// news is what a message tells.
+// news identifies the content of a message.
 type news struct {
 	key, severity string
 	ended         bool
@@ -32,7 +32,7 @@ func (all retries) of(recipient string) *retry {
 	return all[recipient]
 }
 
-// meet notes reloads and successful tests.
+// meet records reloads and successful tests.
 func (all retries) meet(byNode map[string][]Outlet) {
 	for node, outlets := range byNode {
 		for _, out := range outlets {
@@ -48,7 +48,6 @@ func (r *retry) changed(due []cluster.Notice) bool {
 	return r.hopeful != "" || slices.ContainsFunc(due, func(n cluster.Notice) bool { return !r.tried[newsOf(n)] })
 }
 
-// begin notes an attempt.
 func (r *retry) begin(due []cluster.Notice) {
 	r.tried, r.hopeful = map[news]bool{}, ""
 	for _, n := range due {

@@ -10,11 +10,11 @@ import (
 var alertmanagerFormat = format{body: alertmanagerBody, path: "/api/v2/alerts", repeat: time.Minute}
 
 const (
-	// alertLife is how long an alert lasts without being sent again. It is long, because a cluster that has fallen
-	// silent has not solved its problems.
+	// alertLife is the lifetime of an alert that is not sent again. It is long, because a cluster that has stopped
+	// sending has not solved its problems.
 	alertLife = 24 * time.Hour
 
-	// testLife outlasts the usual group_wait, before which Alertmanager tells nobody.
+	// testLife outlasts the usual group_wait, during which Alertmanager sends nothing.
 	testLife = 5 * time.Minute
 )
 
@@ -58,7 +58,7 @@ func alertmanagerBody(recipient string, messages []notify.Message, now time.Time
 		case m.Ended.IsZero():
 			a.EndsAt = now.Add(alertLife)
 		}
-		if a.EndsAt.Before(a.StartsAt) { // by the clocks of two nodes; Alertmanager would refuse it forever
+		if a.EndsAt.Before(a.StartsAt) { // the clocks of two nodes differ; Alertmanager would always refuse the alert
 			a.StartsAt = a.EndsAt
 		}
 		alerts = append(alerts, a)

@@ -14,7 +14,7 @@ import (
 // maxThreads limits the References header.
 const maxThreads = 20
 
-// letter is the one mail for the messages.
+// letter builds one mail for all the messages.
 func (m *mailer) letter(messages []notify.Message) *gomail.Msg {
 	messages = urgentFirst(messages)
 	var body strings.Builder
@@ -51,7 +51,7 @@ func (m *mailer) letter(messages []notify.Message) *gomail.Msg {
 	return l
 }
 
-// content is the same for a message that is sent again, also by another node. No test is the same as another.
+// content returns a text that is the same when a message is sent again, even by another node. Each test message is unique.
 func content(n notify.Message) string {
 	if n.Test {
 		return rand.Text()

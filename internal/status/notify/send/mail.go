@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/internal/status/notify"
 )
 
-// remembered is how long after its last attempt a mailer knows which addresses have a message.
+// remembered is the time after the last attempt for which a mailer remembers which addresses have a message.
 const remembered = 24 * time.Hour
 
 type mailer struct {
@@ -26,7 +26,7 @@ type mailer struct {
 	from *mail.Address
 	to   []*mail.Address
 
-	// While one address is refused temporarily, the messages are tried again and again. The others must get them only once.
+	// While one address is refused temporarily, the messages are retried. The other addresses must get them only once.
 	mu       sync.Mutex
 	accepted map[delivery]time.Time
 }
@@ -122,7 +122,7 @@ func (m *mailer) send(ctx context.Context, messages []notify.Message) error {
 	return err
 }
 
-// outstanding is one mailing, unless an earlier attempt reached only some addresses.
+// outstanding returns a single mailing, unless an earlier attempt reached only some addresses.
 func (m *mailer) outstanding(messages []notify.Message) []mailing {
 	m.mu.Lock()
 	defer m.mu.Unlock()

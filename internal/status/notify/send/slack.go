@@ -49,7 +49,7 @@ func slackBody(_ string, messages []notify.Message, _ time.Time) ([]byte, error)
 	return encode(post)
 }
 
-// slackPlain is text in which Slack finds no formatting, links, mentions or emoji.
+// slackPlain returns text in which Slack interprets no formatting, links, mentions or emoji.
 func slackPlain(s string) slackText {
 	return slackText{Type: "plain_text", Text: slackEscape(s), Emoji: new(false)}
 }

@@ -21,8 +21,8 @@ import (
 	"github.com/wneessen/go-mail/smtp"
 )
 
-// greetingPatience is how long a server may be silent before it is asked whether it expects TLS. Some wait six
-// seconds on purpose, and hold it against a client that speaks first.
+// greetingPatience is the wait for a server's greeting before probing whether it expects TLS. Some servers wait six
+// seconds on purpose, and penalize a client that sends first.
 var greetingPatience = 7 * time.Second
 
 // maxDialogue limits what is read from a server for one mail.
@@ -31,7 +31,7 @@ const maxDialogue = 1 << 20
 var errWantsTLS = errors.New(`the server expects TLS from the start on this port: set tls = "implicit"`)
 
 // A session is one connection to the mail server. It uses the commands of package smtp, because go-mail's Client
-// sends to nobody if one address is refused.
+// sends nothing if one address is refused.
 type session struct {
 	*mailer
 	ctx      context.Context
@@ -68,7 +68,7 @@ func (m *mailer) transmit(ctx context.Context, to []string, letter *gomail.Msg) 
 	return reached, err
 }
 
-// dial connects until ctx ends.
+// dial returns a connection that is closed when ctx ends.
 func (m *mailer) dial(ctx context.Context) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", m.SMTP)
 	if err != nil {
@@ -85,7 +85,7 @@ type limitedConn struct {
 
 func (c limitedConn) Read(b []byte) (int, error) { return c.limited.Read(b) }
 
-// open leaves the connection encrypted, unless the settings say "none".
+// open connects to the server. The connection is encrypted unless the tls setting is "none".
 func (s *session) open(conf *tls.Config) error {
 	conn, err := s.dial(s.ctx)
 	if err != nil {
@@ -212,7 +212,7 @@ func (s *session) data(letter *gomail.Msg) error {
 	return w.Close()
 }
 
-// envelope is an address in angle brackets, quoted where it must be.
+// envelope returns an address in angle brackets, quoted if necessary.
 func envelope(address string) string { return (&mail.Address{Address: address}).String() }
 
 // failed explains the error of a command, if there is one. The server's reason is shown, since it often is the only

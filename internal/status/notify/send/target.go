@@ -46,8 +46,8 @@ const (
 	noTLS       = "none"
 )
 
-// Recipient checks the settings and returns what sends with them. It connects to nothing and reads no file, so that
-// a wrong file keeps no node from starting. Errors quote no value that could be a secret in the wrong place.
+// Recipient checks the settings and returns the recipient. It connects to nothing and reads no file, so that a wrong
+// file cannot keep a node from starting. Errors quote no value that could be a misplaced secret.
 func (t Target) Recipient() (notify.Recipient, error) {
 	r := notify.Recipient{Name: t.Name, Severity: cmp.Or(t.Severity, "warn"), Approvals: t.Approvals == nil || *t.Approvals, KeyLabels: t.KeyLabels}
 	if !slices.Contains([]string{"bad", "warn", "info"}, r.Severity) {

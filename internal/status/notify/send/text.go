@@ -11,14 +11,14 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/text"
 )
 
-// Limits in bytes for the parts of a message that people read. With them, any one message fits into a chat post.
+// Limits in bytes for the displayed parts of a message. With them, any one message fits into a chat post.
 const (
 	maxName = 100
 	maxText = 1000
 	maxLink = 500
 )
 
-// line is s as one line of at most limit bytes, so that a name cannot pose as a header or as another message, or
+// line returns s as one line of at most limit bytes, so that a name cannot pose as a header or as another message, or
 // reverse the text after it.
 func line(s string, limit int) string {
 	s = strings.Map(func(r rune) rune {
@@ -34,7 +34,7 @@ func line(s string, limit int) string {
 	return s
 }
 
-// state is the word before the text of a message.
+// state returns the word that precedes the text of a message.
 func state(m notify.Message) string {
 	switch {
 	case m.Test:
@@ -51,7 +51,7 @@ func state(m notify.Message) string {
 
 func headline(m notify.Message) string { return state(m) + ": " + line(m.Text, maxText) }
 
-// remedy is empty once there is nothing left to do.
+// remedy returns "" for a problem that has ended.
 func remedy(m notify.Message) string {
 	if !m.Ended.IsZero() {
 		return ""
@@ -59,7 +59,7 @@ func remedy(m notify.Message) string {
 	return line(m.Remedy, maxText)
 }
 
-// link is empty if the URL would have to be changed to be shown.
+// link returns the message's URL, or "" if it cannot be shown unchanged.
 func link(m notify.Message) string {
 	if !strings.HasPrefix(m.URL, "https://") || m.URL != line(m.URL, maxLink) || strings.ContainsAny(m.URL, " <>|") {
 		return ""
@@ -67,10 +67,11 @@ func link(m notify.Message) string {
 	return m.URL
 }
 
-// facts say where and when, each as "Name: value".
+// facts returns the place and times of a message, each as "Name: value".
 func facts(m notify.Message) []string {
 	var list []string
-	for _, f := range [][2]string{{"Cluster", m.Cluster}, {"Node", m.Node}, {"Began", clock(m.Began)}, {"Ended", clock(m.Ended)}, {"Sent by", m.Sender}, {"ID", m.ID}} {
+	for _, f := range [][2]string{{"Cluster", m.Cluster}, {"Node", m.Node}, {"Began", clock(m.Began)}, {"Ended", clock(m.Ended)},
+		{"Sent by", m.Sender}, {"ID", m.ID}} {
 		if f[1] != "" {
 			list = append(list, f[0]+": "+line(f[1], maxName))
 		}
@@ -102,7 +103,7 @@ func urgency(m notify.Message) int {
 	return 2 + slices.Index([]string{"info", "warn", "bad"}, m.Severity)
 }
 
-// summary is one line for the messages, which names the most urgent one.
+// summary returns one line for the messages, which names the most urgent one.
 func summary(messages []notify.Message) string {
 	first := slices.MaxFunc(messages, func(a, b notify.Message) int { return urgency(a) - urgency(b) })
 	text := "[" + line("Keyferry "+first.Cluster, 50) + "] " + line(headline(first), 150)

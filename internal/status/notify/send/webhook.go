@@ -25,7 +25,7 @@ import (
 // signatureHeader carries "sha256=" and the HMAC-SHA256 of the body in hexadecimal.
 const signatureHeader = "Keyferry-Hmac"
 
-// A format is what one kind of receiver expects.
+// A format describes the requests that one kind of receiver expects.
 type format struct {
 	body   func(recipient string, messages []notify.Message, now time.Time) ([]byte, error)
 	path   string        // added to a URL that does not end with it
@@ -91,7 +91,7 @@ func (t Target) address(s secrets) (*url.URL, error) {
 	return u, nil
 }
 
-// where leaves out the path and the query, which hold the secret of a URL.
+// where returns the address to display. It omits the path and the query, which hold the secret of a URL.
 func (w *webhook) where() string {
 	if w.URLFile != "" {
 		return "URL in " + w.URLFile
@@ -162,7 +162,7 @@ func (w *webhook) header(s secrets, body []byte) http.Header {
 	return h
 }
 
-// explain adds to a refusal what the receiver gave as its reason, or what to check.
+// explain adds the receiver's reason to a refusal, or else a hint at the settings to check.
 func (w *webhook) explain(err error) error {
 	r, ok := errors.AsType[*httpclient.Refusal](err)
 	if !ok {
