@@ -41,14 +41,14 @@ type daemon struct {
 	webCert *webcert.Store
 
 	reloading sync.Mutex  // held while settings or the status for systemd change
-	cfg       config.File // in effect
+	cfg       config.File // the configuration in effect
 }
 
 // Run runs a daemon until ctx is done or a listener fails. It affects the whole process: it handles SIGHUP, disables core dumps,
 // locks memory and removes NOTIFY_SOCKET from the environment.
 func Run(ctx context.Context, opts Options) error {
 	hangup := make(chan os.Signal, 1)
-	signal.Notify(hangup, syscall.SIGHUP) // one that arrives during the start waits
+	signal.Notify(hangup, syscall.SIGHUP) // a signal during startup is handled afterwards
 	defer signal.Stop(hangup)
 	cfg, err := config.Read(opts.ConfigPath)
 	if err != nil {
@@ -96,7 +96,7 @@ func Run(ctx context.Context, opts Options) error {
 	return d.listen(ctx, hangup)
 }
 
-// startNotifications sends notifications until the function that it returns is called.
+// startNotifications sends notifications until stop is called.
 func (d *daemon) startNotifications(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var reporter sync.WaitGroup

@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/webconf"
 )
 
-// checkPorts fails before the node starts: a node restarts its applications, and would do so each time that systemd tries again.
+// checkPorts runs before the node starts, because a starting node restarts its applications, and would on each retry by systemd.
 func checkPorts(cfg config.File) error {
 	try := func(what, address string) error {
 		ln, err := net.Listen("tcp", address)
@@ -30,7 +30,7 @@ func checkPorts(cfg config.File) error {
 	return try("metrics", cfg.Metrics.Listen)
 }
 
-// listen answers until ctx ends or a listener fails.
+// listen serves until ctx ends or a listener fails.
 func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 	cfg, failed := d.cfg, make(chan error, 2)
 	// The Unix socket comes first: a new node is made a member through it.
@@ -44,20 +44,21 @@ func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 		return err
 	}
 	defer d.metrics.set(nil)
-	api := &http.Server{Handler: d.web.API(), ConnContext: webconf.ConnContext, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)}
+	api := &http.Server{Handler: d.web.API(), ConnContext: webconf.ConnContext, ReadHeaderTimeout: 10 * time.Second,
+		ErrorLog: slog.NewLogLogger(d.log.Handler(), slog.LevelWarn)}
 	api.RegisterOnShutdown(d.web.EndStreams)
 	go func() { failed <- api.Serve(socket) }()
 	defer shutDown(api)
 	d.log.Info("keyferry is running", "node", d.node.Name(), "version", d.node.Version(), "socket", cfg.Socket)
 	unsealed := d.node.Unsealed()
 	select {
-	case <-unsealed: // it is ready when WebConf is
+	case <-unsealed: // readiness is reported once WebConf listens
 	default:
 		d.notifyReady()
 	}
 	for {
 		select {
-		case <-unsealed: // WebConf starts once there is a certificate to show. A sealed node has none.
+		case <-unsealed: // WebConf needs a certificate, and a sealed node has none
 			unsealed = nil
 			console, err := listenConsole(cfg.WebConf.Listen, d.web)
 			if err != nil {
@@ -69,7 +70,7 @@ func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 			d.log.Info("WebConf is open", "url", cfg.WebConf.URL)
 			d.notifyReady()
 		case <-hangup:
-			d.Reload(ctx, cluster.Actor{Kind: cluster.ByConsole, Name: "SIGHUP"}) // which logs its result
+			d.Reload(ctx, cluster.Actor{Kind: cluster.ByConsole, Name: "SIGHUP"}) // logs its own result
 		case err := <-failed:
 			return err
 		case <-ctx.Done():
@@ -86,7 +87,6 @@ type tcpServer struct {
 	listener net.Listener
 }
 
-// serve answers until the server is shut down.
 func (s *tcpServer) serve() error {
 	if s.server.TLSConfig == nil {
 		return s.server.Serve(s.listener)

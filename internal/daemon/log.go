@@ -12,10 +12,10 @@ func newLogger(level slog.Leveler, to io.Writer) *slog.Logger {
 	return slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: level, ReplaceAttr: truncateAttr}))
 }
 
-// maxLogValue is how many bytes of one value are logged. The longest useful one is the trace of a panic.
+// maxLogValue limits the logged bytes of one value. The longest useful value is the stack trace of a panic.
 const maxLogValue = 4000
 
-// truncateAttr shortens long values: some contain what unauthenticated clients have sent.
+// truncateAttr shortens long values, because some contain input from unauthenticated clients.
 func truncateAttr(_ []string, a slog.Attr) slog.Attr {
 	if k := a.Value.Kind(); k != slog.KindString && k != slog.KindAny {
 		return a

@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/webconf"
 )
 
-// A metricsServer listens where the configuration currently says.
+// A metricsServer serves metrics on an address that a reload can change.
 type metricsServer struct {
 	web *webconf.Server
 	log *slog.Logger
@@ -71,7 +71,8 @@ func listenMetrics(c config.Metrics, web *webconf.Server, log *slog.Logger) (*tc
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", requireMetricsToken(c, web.Metrics(), log))
 	mux.Handle(webconf.HealthPath, web.Health())
-	s := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 8 << 10, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
+	s := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute,
+		MaxHeaderBytes: 8 << 10, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 	if !c.Local() {
 		s.TLSConfig = web.TLS()
 	}

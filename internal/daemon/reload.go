@@ -87,7 +87,8 @@ func ReloadSummary(r node.Reloaded) string {
 		sentences = append(sentences, "Applied: "+strings.Join(r.Applied, ", ")+".")
 	}
 	if len(r.Restart) > 0 {
-		sentences = append(sentences, "Not applied until the daemon restarts: "+strings.Join(r.Restart, ", ")+`. Before a restart, run "keyferry serve --check" and "keyferry forecast".`)
+		sentences = append(sentences, "Not applied until the daemon restarts: "+strings.Join(r.Restart, ", ")+
+			`. Before a restart, run "keyferry serve --check" and "keyferry forecast".`)
 	}
 	return cmp.Or(strings.Join(sentences, " "), "No setting has changed.")
 }

@@ -11,15 +11,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A part of the daemon takes settings in two steps, so that a wrong file changes nothing: prepare does all that can fail, and commit
-// cannot fail. An error refuses a reload that changes the part's settings. Otherwise, and at a start, it holds up no other part:
-// commit runs unless it is nil.
+// A part applies settings in two steps, so that an invalid file changes nothing: prepare does all that can fail, and commit
+// cannot fail. An error refuses a reload that changes the part's settings. Otherwise, and at startup, it blocks no other part,
+// and commit runs unless it is nil.
 type part struct {
 	settings []string
 	prepare  func(config.File) (commit func(), err error)
 }
 
-// parts are those with settings that a reload applies. The listener for metrics is not among them: see reload.
+// parts returns the parts whose settings a reload applies. The metrics listener is not among them: see reload.
 func (d *daemon) parts() []part {
 	return []part{
 		{[]string{"log_level"}, d.prepareLog},
@@ -36,7 +36,7 @@ func (d *daemon) prepareLog(cfg config.File) (func(), error) {
 	return func() { d.level.Set(level) }, err
 }
 
-// prepareNode checks only new destinations. One that has failed before is a problem already, and its disk may hang.
+// prepareNode checks only new backup destinations. An existing one that fails is already reported, and its disk may hang.
 func (d *daemon) prepareNode(cfg config.File) (func(), error) {
 	for _, b := range cfg.Backups {
 		if slices.Contains(d.cfg.Backups, b) {
@@ -49,7 +49,7 @@ func (d *daemon) prepareNode(cfg config.File) (func(), error) {
 	return func() { d.node.Reconfigure(cfg.Node(d.version)) }, nil
 }
 
-// checkDestination connects to no server.
+// checkDestination checks a backup destination without connecting to a server.
 func checkDestination(t backups.Target) error {
 	if t.Directory == "" {
 		return t.CheckFiles()
@@ -95,7 +95,7 @@ func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
 	return func() { d.node.Reporter().SetRecipients(recipients) }, err
 }
 
-// configure gives the parts their settings at the start.
+// configure applies the settings at startup.
 func (d *daemon) configure() {
 	for _, p := range d.parts() {
 		commit, err := p.prepare(d.cfg)

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A systemd is the service manager that started the daemon, if one did. The protocol is that of sd_notify(3). go-systemd's client is of
-// no use here: it needs the socket in the environment, where child processes would find it.
+// A systemd is the service manager that started the daemon, if any. The protocol is that of sd_notify(3). go-systemd's client
+// cannot be used, because it needs the socket in the environment, where child processes would find it.
 type systemd struct {
 	socket string
 	log    *slog.Logger
@@ -27,7 +27,7 @@ func findSystemd(log *slog.Logger) systemd {
 	return systemd{os.Getenv("NOTIFY_SOCKET"), log}
 }
 
-// ready says that the daemon has started or reloaded. "systemctl status" shows the status.
+// ready reports that the daemon has started or reloaded. "systemctl status" shows the status.
 func (s systemd) ready(status string) {
 	s.notify("READY=1\nSTATUS=" + strings.Join(strings.Fields(status), " "))
 }
@@ -55,15 +55,15 @@ func (s systemd) notify(state string) {
 	}
 }
 
-// notifyReady tells systemd that the daemon answers, after any reload that is under way.
+// notifyReady waits for any running reload, and then tells systemd that the daemon is ready.
 func (d *daemon) notifyReady() {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	d.notifyReadyLocked()
 }
 
-// notifyReadyLocked tells systemd that the daemon answers, and what it waits for. It does not claim that all is well: "keyferry status" knows that.
-// The caller holds d.reloading.
+// notifyReadyLocked tells systemd that the daemon is ready, and what it waits for. It does not claim that the node is healthy:
+// "keyferry status" reports that. The caller holds d.reloading.
 func (d *daemon) notifyReadyLocked() {
 	status := "WebConf is at " + d.cfg.WebConf.URL + `. For problems, run "keyferry status".`
 	if _, err := d.node.Member(); errors.Is(err, nodekey.ErrSealed) {

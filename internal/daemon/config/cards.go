@@ -28,7 +28,7 @@ func (c *Cards) check() error {
 	return nil
 }
 
-// Worker is the section as package cardworker takes it. c may be nil.
+// Worker converts the section for package cardworker. c may be nil.
 func (c *Cards) Worker() cardworker.Config {
 	if c == nil {
 		return cardworker.Config{}

@@ -20,8 +20,7 @@ import (
 	toml "github.com/pelletier/go-toml/v2"
 )
 
-// File is the daemon's configuration file (TOML). Unknown settings are errors, so that a mistyped one
-// is not taken for its default.
+// File is the daemon's TOML configuration file. Unknown settings are errors, so that a typo does not silently select a default.
 type File struct {
 	Name       string   `toml:"name" comment:"name of this node, unique in the cluster: a-z, digits and hyphens; default: the host name without its domain"`
 	DataDir    string   `toml:"data_dir" comment:"directory for the data of this node; default: /var/lib/keyferry"`
@@ -53,7 +52,7 @@ type File struct {
 	AdminModule string       `toml:"admin_module,omitempty" comment:"name of the module with the node's identity; default: the first one"`
 }
 
-// ErrNoModule is the error of a configuration that nobody has completed yet.
+// ErrNoModule is returned for a configuration that has not been completed yet.
 var ErrNoModule = errors.New("no PKCS#11 module is chosen: run \"keyferry configure\", or add a [[module]] section")
 
 // Read reads and checks the file at path, and fills in the defaults.
@@ -111,7 +110,7 @@ func (c *File) complete(m machine) error {
 	return c.check()
 }
 
-// savedWrong says what to do about characters that nobody sees in an editor.
+// savedWrong returns a hint about characters that are invisible in an editor, or "".
 func savedWrong(text []byte) string {
 	switch {
 	case !utf8.Valid(text):
@@ -178,7 +177,7 @@ func (c *File) check() error {
 	return nil
 }
 
-// Level is the least level that is logged.
+// Level returns the minimum log level.
 func (c *File) Level() (l slog.Level, err error) {
 	if l.UnmarshalText([]byte(cmp.Or(c.LogLevel, "info"))) != nil {
 		return l, fmt.Errorf("log_level must be debug, info, warn or error, not %q", c.LogLevel)
@@ -186,7 +185,7 @@ func (c *File) Level() (l slog.Level, err error) {
 	return l, nil
 }
 
-// clockLimit is 0 where the file says nothing. Beyond five minutes packages are refused anyway.
+// clockLimit returns 0 if the setting is missing. Beyond five minutes, packages are refused anyway.
 func (c *File) clockLimit() (time.Duration, error) {
 	if c.ClockLimit == "" {
 		return 0, nil

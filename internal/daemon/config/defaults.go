@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// DefaultPath is where the daemon looks for the file.
+	// DefaultPath is the default path of the configuration file.
 	DefaultPath = "/etc/keyferry/keyferry.toml"
-	// DefaultSocket is where the command line looks for the daemon.
+	// DefaultSocket is the default path of the daemon's Unix socket.
 	DefaultSocket = "/run/keyferry/keyferry.sock"
 	// DefaultDataDir is the data directory of the packaged service.
 	DefaultDataDir = "/var/lib/keyferry"
@@ -28,7 +28,7 @@ const (
 	httpsPort       = "443"
 )
 
-// A machine has the sources of the default name and addresses. DNS is not one of them: it may not work yet at boot, and the
+// A machine holds the sources of the default name and addresses. DNS is not one of them: it may not work yet at boot, and the
 // defaults must be the same at each start.
 type machine struct {
 	hostname string
@@ -64,7 +64,7 @@ func nameFrom(text string) string {
 	return strings.TrimRight(name[:min(len(name), 63)], "-")
 }
 
-// nodeName is the first label of the host name.
+// nodeName returns the first label of the host name.
 func (m machine) nodeName() string {
 	name := m.own()
 	if net.ParseIP(name) == nil {
@@ -73,7 +73,7 @@ func (m machine) nodeName() string {
 	return nameFrom(name)
 }
 
-// host is the host name with its domain, or "" if a certificate cannot have it.
+// host returns the host name with its domain, or "" if it is not valid in a certificate.
 func (m machine) host() string {
 	name := m.own()
 	if !identity.IsHost(name) {
@@ -98,7 +98,7 @@ func (m machine) host() string {
 	return name
 }
 
-// fillDefaults sets what the file leaves out. A member keeps the name and hosts that it had, whatever its machine is called now.
+// fillDefaults sets what the file leaves out. A member keeps its name and hosts, even if its machine was renamed.
 func (c *File) fillDefaults(m machine) error {
 	c.DataDir = cmp.Or(c.DataDir, DefaultDataDir)
 	c.Socket = cmp.Or(c.Socket, DefaultSocket)
@@ -135,7 +135,7 @@ func (c *File) fillDefaults(m machine) error {
 	return nil
 }
 
-// splitAddress splits host:port. The host is empty if it stands for all addresses; both are if check will refuse the address.
+// splitAddress splits host:port. The host is empty for the unspecified address; both are empty if check will refuse the address.
 func splitAddress(address string) (host, port string) {
 	host, port, _ = net.SplitHostPort(address)
 	if net.ParseIP(host).IsUnspecified() {

@@ -19,14 +19,14 @@ import (
 
 // A Draft is a configuration file that is being changed. It edits the text, so comments and layout stay as they are.
 type Draft struct {
-	File File // what the text says, without defaults
+	File File // the decoded text, without defaults
 
 	path      string
 	was, text string
 	machine   machine
 }
 
-// NewDraft begins to change the file at path, which may be missing or incomplete.
+// NewDraft starts editing the file at path, which may be missing or incomplete.
 func NewDraft(path string) (*Draft, error) {
 	text, err := readText(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -37,7 +37,7 @@ func NewDraft(path string) (*Draft, error) {
 	return d, err
 }
 
-// DataDir is the data directory, whether the file names it or not.
+// DataDir returns the configured or default data directory.
 func (d *Draft) DataDir() string { return cmp.Or(d.File.DataDir, DefaultDataDir) }
 
 // SetName sets the name of the node.
@@ -94,7 +94,7 @@ func (d *Draft) RemoveModules() {
 	d.File.Modules, d.File.AdminModule = nil, ""
 }
 
-// Finish writes down the defaults that come from the host name, and returns the configuration as the daemon will read it.
+// Finish adds the defaults that come from the host name to the text, and returns the configuration as the daemon will read it.
 func (d *Draft) Finish() (File, error) {
 	c, err := d.verified()
 	if err != nil {
@@ -110,11 +110,12 @@ func (d *Draft) Finish() (File, error) {
 	return c, err
 }
 
-// verified decodes the text, and makes sure that the edits have changed what they were meant to and nothing else.
+// verified decodes the text, and checks that the edits changed the intended settings and nothing else.
 func (d *Draft) verified() (File, error) {
 	c, err := decode(d.path, []byte(d.text))
 	if err != nil || !reflect.DeepEqual(c, d.File) {
-		return c, fmt.Errorf("%s cannot be changed automatically, perhaps because it has sections in braces: write them as [peer], [webconf] and [[module]], or edit the file yourself", d.path)
+		return c, fmt.Errorf("%s cannot be changed automatically, perhaps because it has sections in braces: "+
+			"write them as [peer], [webconf] and [[module]], or edit the file yourself", d.path)
 	}
 	return c, nil
 }
@@ -122,7 +123,7 @@ func (d *Draft) verified() (File, error) {
 // Changed reports whether the text differs from the file.
 func (d *Draft) Changed() bool { return d.text != d.was }
 
-// Text is the new content of the file.
+// Text returns the new content of the file.
 func (d *Draft) Text() []byte { return []byte(d.text) }
 
 // set gives a key a value, in the text and in field. A new key goes below its commented example, if there is one.

@@ -8,14 +8,14 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
-// Metrics is where a Prometheus may ask. The answers name nodes and slots, so they leave this machine only by TLS
-// and for somebody with the token.
+// Metrics configures the endpoint for Prometheus. The metrics name nodes and slots, so other machines get them only over TLS
+// and with the token.
 type Metrics struct {
 	Listen    string `toml:"listen" comment:"host:port to listen on for Prometheus; other addresses than 127.0.0.1 use TLS and need token_file"`
 	TokenFile string `toml:"token_file,omitempty" comment:"file with the bearer token, of at least 20 characters"`
 }
 
-// minToken is how long a token must be, since nothing slows down who guesses.
+// minToken is the minimum length of a token, since guesses are not rate limited.
 const minToken = 20
 
 func (c *Metrics) check() error {
@@ -31,13 +31,13 @@ func (c *Metrics) check() error {
 	return nil
 }
 
-// Local reports whether only this machine can ask. A name may lead anywhere.
+// Local reports whether the listener is on a loopback IP address. A host name does not count, since it can resolve to anything.
 func (c *Metrics) Local() bool {
 	host, _, _ := net.SplitHostPort(c.Listen)
 	return net.ParseIP(host).IsLoopback()
 }
 
-// Token is read at each request, so that it can be replaced without a restart, and a wrong one keeps no node from starting.
+// Token reads the token. It is called for each request, so that the token can change without a restart, and cannot block a start.
 func (c *Metrics) Token() (string, error) {
 	token, err := files.ReadSecretLine(c.TokenFile, files.AllowPublic)
 	if err != nil {

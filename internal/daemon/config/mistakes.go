@@ -9,8 +9,8 @@ import (
 	toml "github.com/pelletier/go-toml/v2"
 )
 
-// mistakes says where and why the file at path cannot be decoded. It gives line numbers instead of lines: the
-// message goes to the journal, and a line can hold the URL of a webhook or a module's password.
+// mistakes returns an error that says where and why the file at path cannot be decoded. It gives line numbers instead of
+// lines: the message goes to the journal, and a line can hold the URL of a webhook or a module's password.
 func mistakes(path string, text []byte, err error) error {
 	if strict, ok := errors.AsType[*toml.StrictMissingError](err); ok {
 		var list strings.Builder
@@ -32,9 +32,9 @@ func mistakes(path string, text []byte, err error) error {
 	if key := at.Key(); len(key) > 0 {
 		where += " (" + strings.Join(key, ".") + ")"
 	}
-	why, _, _ := strings.Cut(strings.TrimPrefix(at.Error(), "toml: "), ": strconv.") // which quotes the value
+	why, _, _ := strings.Cut(strings.TrimPrefix(at.Error(), "toml: "), ": strconv.") // the rest quotes the value
 	hint := advice(text, why)
-	if strings.Contains(why, "struct field") { // which names Go types
+	if strings.Contains(why, "struct field") { // this text names Go types
 		why = "the value has the wrong type"
 	}
 	return fmt.Errorf("configuration %s, %s: %s%s", path, where, why, hint)
@@ -50,7 +50,7 @@ func topLevel(name string) bool {
 	return false
 }
 
-// advice translates the decoder's words for the most common mistakes.
+// advice returns a hint for the most common errors of the decoder, or "".
 func advice(text []byte, why string) string {
 	switch {
 	case savedWrong(text) != "":

@@ -31,7 +31,7 @@ func ModuleName(path string) string {
 	return cmp.Or(nameFrom(strings.ReplaceAll(strings.TrimPrefix(file, "lib"), "pkcs11", "")), "hsm")
 }
 
-// Library is a library of which people may register modules in the console, besides those in the usual places.
+// Library is a library that users may register as a module in the console, besides those in the usual places.
 type Library struct {
 	Name     string            `toml:"name" comment:"name that the console shows"`
 	Path     string            `toml:"path" comment:"absolute path of the PKCS#11 library, which only root may change"`
@@ -59,5 +59,4 @@ func checkLibraries(list []Library) error {
 	return nil
 }
 
-// variableName is what variables of the environment are called.
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)

@@ -11,11 +11,12 @@ import (
 	"github.com/keyferry/keyferry/node/nodekey"
 )
 
-// Node is the configuration as package node takes it.
+// Node converts the configuration for package node.
 func (c *File) Node(version string) node.Config {
 	n := node.Config{
 		Name: c.Name, Dir: c.DataDir, Version: version, PeerListen: c.Peer.Listen, PeerAddress: c.Peer.Address,
-		WebURL: strings.TrimRight(c.WebConf.URL, "/"), PasskeyDomain: c.WebConf.PasskeyDomain, AdminModule: c.AdminModule, RestartDir: c.RestartDir, Units: c.Units, CodesDir: c.CodesDir,
+		WebURL: strings.TrimRight(c.WebConf.URL, "/"), PasskeyDomain: c.WebConf.PasskeyDomain, AdminModule: c.AdminModule,
+		RestartDir: c.RestartDir, Units: c.Units, CodesDir: c.CodesDir,
 		Seal: nodekey.SealConfig{PassphraseFile: c.Seal.PassphraseFile, TPM: c.Seal.TPM},
 	}
 	n.RefuseForwarded, n.ClientAddress = c.WebConf.RefuseForwarded, c.WebConf.ClientAddress

@@ -33,7 +33,7 @@ type Notify struct {
 	KeyLabels bool   `toml:"key_labels,omitempty" comment:"messages may contain the labels of keys; default: false"`
 }
 
-// Recipients returns those of the [[notify]] sections. It reads no file, and does not fail for what Read returned.
+// Recipients returns the recipients of the [[notify]] sections. It reads no file, and does not fail for a result of Read.
 func (c File) Recipients() ([]notify.Recipient, error) {
 	var list []notify.Recipient
 	seen := map[string]bool{}

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// Hidden stands in Redacted for a value that could be a secret.
+// Hidden replaces a value that could be a secret in the result of Redacted.
 const Hidden = "(hidden)"
 
-// public are the settings whose text is never a secret. Any other text is hidden, also that of a new setting.
+// public lists the settings whose text is never a secret. Any other text is hidden, including that of a new setting.
 var public = []string{
 	"name", "socket", "restart_units", "clock_limit", "log_level", "admin_module",
 	"peer.listen", "peer.address", "seal.tpm", "metrics.listen",

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Kubernetes is a Kubernetes whose workloads may be restarted.
+// Kubernetes is a Kubernetes cluster whose workloads may be restarted.
 type Kubernetes struct {
 	Name      string `toml:"name" comment:"name that applications use"`
 	Server    string `toml:"server" comment:"https URL of the API"`
@@ -16,14 +16,14 @@ type Kubernetes struct {
 	TokenFile string `toml:"token_file" comment:"file with a bearer token for the API"`
 }
 
-// Webhook is an address that is told when an application is to be restarted.
+// Webhook is an address that is called to restart an application.
 type Webhook struct {
 	Name   string `toml:"name" comment:"name that applications use"`
 	URL    string `toml:"url" comment:"https URL that is called"`
 	CAFile string `toml:"ca_file,omitempty" comment:"file with the issuer of the server's certificate; default: the issuers that the system trusts"`
 }
 
-// checkOutward checks what the daemon calls to have applications restarted.
+// checkOutward checks the servers that the daemon calls to restart applications.
 func (c *File) checkOutward() error {
 	seen := map[string]bool{}
 	named := func(kind, name, address string, files ...string) error {

@@ -13,8 +13,8 @@ import (
 	"github.com/keyferry/keyferry/node/audit"
 )
 
-// Syslog is a sink that takes RFC 5424 messages over TLS (RFC 5425). Its files are read at each
-// connection, so that a wrong one keeps no node from starting; the console and the log tell of it.
+// Syslog is a server that receives RFC 5424 messages over TLS (RFC 5425). Its files are read for each connection, so that an
+// invalid one cannot keep a node from starting; the console and the log report the error.
 type Syslog struct {
 	Address     string `toml:"address" comment:"host:port of the syslog server; its certificate must name the host"`
 	CAFile      string `toml:"ca_file" comment:"PEM file with the issuer of the server's certificate"`

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/people"
 )
 
-// WebConf is where and how the console is served.
+// WebConf configures the console's server.
 type WebConf struct {
 	Listen string `toml:"listen" comment:"host:port to listen on for browsers; without a host, all IPv4 and IPv6 addresses; default: :443, or the port of url"`
 	URL    string `toml:"url" comment:"https URL that people open; default: the host name and the port of listen"`
@@ -30,7 +30,7 @@ type WebConf struct {
 	TrustedProxies []string `toml:"trusted_proxies,omitempty" reload:"true" comment:"IP addresses and networks of reverse proxies whose X-Forwarded-For is used; default: none"`
 }
 
-// Files returns where the console's certificate is.
+// Files returns the paths of the console's certificate and key.
 func (c *WebConf) Files() webcert.Files { return webcert.Files{Certificate: c.Certificate, Key: c.Key} }
 
 // Proxies returns the trusted proxies.

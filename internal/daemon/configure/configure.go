@@ -1,4 +1,4 @@
-// Package configure completes the configuration file of a node: it writes down its module, name and addresses.
+// Package configure completes the configuration file of a node with its module, name and addresses.
 package configure
 
 import (
@@ -15,10 +15,11 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
 )
 
-// ErrNoneInstalled says that there is no module to choose.
-var ErrNoneInstalled = errors.New("no PKCS#11 module was found: install the client software of your HSM, or \"apt install softhsm2\" for a trial. For a library in another place, run \"keyferry configure --module PATH\"")
+// ErrNoneInstalled means that there is no module to choose.
+var ErrNoneInstalled = errors.New("no PKCS#11 module was found: install the client software of your HSM, or \"apt install softhsm2\" for a trial. " +
+	"For a library in another place, run \"keyferry configure --module PATH\"")
 
-// A Choice is what to write. Empty fields keep what the file says, or its defaults.
+// A Choice holds the settings to write. Empty fields keep the file's values, or its defaults.
 type Choice struct {
 	Module string // its name in Offers, or the path of a library
 	Add    bool   // keep the modules that the file has
@@ -122,7 +123,8 @@ func (c *change) chooseModule(wanted string, add bool) error {
 		c.note("%s has data from earlier. If the node had another module, or another name for this one, correct the file.", c.DataDir())
 	case len(old) == 0 || add:
 	case c.used:
-		return fmt.Errorf("this node has joined or created a cluster with module %s, and would lose access to its tokens. To use %s as well, add --add. To remove a module, edit %s", old[0].Name, o.Name, c.path)
+		return fmt.Errorf("this node has joined or created a cluster with module %s, and would lose access to its tokens. "+
+			"To use %s as well, add --add. To remove a module, edit %s", old[0].Name, o.Name, c.path)
 	case len(old) > 1:
 		return fmt.Errorf("%s has several modules. To use %s as well, add --add. To remove a module, edit the file", c.path, o.Name)
 	default:

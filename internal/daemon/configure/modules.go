@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/libraries"
 )
 
-// An Offer is a module that can be chosen, or is already.
+// An Offer is a module that can be chosen, or is already configured.
 type Offer struct {
 	Name    string `json:"name"`
 	Path    string `json:"path"`
@@ -40,7 +40,7 @@ func offers(file config.File, installed []libraries.Library) []Offer {
 	return list
 }
 
-// offerOf gives a library a name that none of the others has.
+// offerOf returns the offer for a library, with a name that none of the others has.
 func offerOf(l libraries.Library, others []Offer) Offer {
 	base := config.ModuleName(l.Path)
 	o := Offer{Name: base, Path: l.Path, Problem: l.Problem, env: maps.Clone(l.Env), needsSetup: len(l.Asks) > 0}
@@ -85,7 +85,7 @@ func sameFile(a, b string) bool {
 	return a == b || err1 == nil && err2 == nil && os.SameFile(one, other)
 }
 
-// isELF reports whether a file begins as a library does. Only loading it shows that it is a module, which "serve --check" does.
+// isELF reports whether a file has the ELF magic number. Only loading it, as "serve --check" does, shows that it is a module.
 func isELF(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {

@@ -9,16 +9,16 @@ import (
 	"github.com/keyferry/keyferry/internal/daemon/systemd"
 )
 
-// softHSM is the configuration and token directory that a node gets for itself. Debian's own are for the group softhsm, and one
-// token that root has created there can keep the module from loading for everyone else.
+// softHSM is a node's private SoftHSM configuration and token directory. Debian's are shared by the group softhsm, and one
+// token that root has created there can keep the module from loading for all other users.
 type softHSM struct{ conf, tokens string }
 
-// newSoftHSM puts the tokens beside the data directory, not in it: people clear that to let a node join again.
+// newSoftHSM puts the tokens next to the data directory, not in it, because users clear that to let a node join again.
 func newSoftHSM(configPath, dataDir string) *softHSM {
 	return &softHSM{filepath.Join(filepath.Dir(configPath), "softhsm2.conf"), filepath.Clean(dataDir) + "-softhsm"}
 }
 
-// prepare creates both, unless the configuration exists: that may name a directory with tokens.
+// prepare creates the file and the directory, unless the file exists: it may name a directory with tokens.
 func (s *softHSM) prepare(account systemd.Account) error {
 	if _, err := os.Lstat(s.conf); !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -37,7 +37,7 @@ func writeFile(path string, text []byte, mode fs.FileMode, account systemd.Accou
 	return files.SyncDir(dir)
 }
 
-// makeDir creates what is missing of a path, so that the daemon can pass whatever root's umask is.
+// makeDir creates the missing directories of a path, so that the daemon can traverse them regardless of root's umask.
 func makeDir(dir string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -48,7 +48,7 @@ func makeDir(dir string) error {
 	return cmp.Or(os.Mkdir(dir, 0o755), os.Chmod(dir, 0o755))
 }
 
-// copyACL keeps what setfacl has granted.
+// copyACL preserves the permissions that setfacl has granted.
 func copyACL(from string, to *os.File) error {
 	const name = "system.posix_acl_access"
 	acl := make([]byte, 64<<10)

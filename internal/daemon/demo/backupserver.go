@@ -17,7 +17,7 @@ import (
 
 const backupDir = "backups"
 
-// A backupServer is an SFTP server in the demo's process. It stands in for a machine of its own, as each daemon does.
+// A backupServer is an SFTP server in the demo's process. Like each daemon, it simulates a separate machine.
 type backupServer struct {
 	listener    net.Listener
 	config      *ssh.ServerConfig
@@ -71,7 +71,6 @@ func newSSHKey() (signer ssh.Signer, file []byte, err error) {
 	return signer, pem.EncodeToMemory(block), err
 }
 
-// accept runs until the listener is closed.
 func (s *backupServer) accept() {
 	for {
 		conn, err := s.listener.Accept()

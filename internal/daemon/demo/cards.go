@@ -32,7 +32,7 @@ const (
 	blankCard = "blank"
 )
 
-// A savedCard is one that exists.
+// A savedCard records a card that was created.
 type savedCard struct {
 	Name     string `json:"name"`
 	PIN      string `json:"pin"`
@@ -77,7 +77,7 @@ func (c *Cluster) createCards(ctx context.Context) error {
 	return nil
 }
 
-// createCard creates a token apart from the others, and moves it into the drawer when it is complete.
+// createCard creates a token in a temporary directory, and moves it into the drawer when it is complete.
 func (c *Cluster) createCard(ctx context.Context, card savedCard) error {
 	dir, err := os.MkdirTemp(filepath.Dir(c.drawerDir()), "new-")
 	if err != nil {
@@ -107,13 +107,13 @@ func (c *Cluster) createCard(ctx context.Context, card savedCard) error {
 		return err
 	}
 	place := filepath.Join(c.drawerDir(), card.Name)
-	if err := os.RemoveAll(place); err != nil { // of a run that ended before it saved the PIN
+	if err := os.RemoveAll(place); err != nil { // left by a run that ended before it saved the PIN
 		return err
 	}
 	return os.Rename(filepath.Join(tokens, created[0].Name()), place)
 }
 
-// createHolders creates each account once. One that the user has created or a policy holds back is reported and left alone.
+// createHolders creates each account once. It reports and skips one that the user has created, or that needs approval.
 func (c *Cluster) createHolders(ctx context.Context) error {
 	for i, card := range c.saved.Cards {
 		if card.Password != "" || !slices.Contains(holders, card.Name) {
@@ -134,7 +134,7 @@ func (c *Cluster) createHolders(ctx context.Context) error {
 	return nil
 }
 
-// createHolder replaces the temporary password in the console, as a person does.
+// createHolder creates an account, and replaces its temporary password through the console.
 func (c *Cluster) createHolder(ctx context.Context, name, password string) error {
 	first := c.Nodes[0]
 	account, err := api.AddPerson.Call(ctx, first.api.api, api.AddPersonRequest{Name: name, Roles: []cluster.RoleGrant{{Role: cluster.CryptoUser}}})
@@ -170,7 +170,7 @@ func (c *Cluster) createHolder(ctx context.Context, name, password string) error
 	return nil
 }
 
-// readyCards is nil without cards.
+// readyCards returns nil in a demo without cards.
 func (c *Cluster) readyCards() *ReadyCards {
 	if c.reader == nil {
 		return nil

@@ -32,7 +32,7 @@ type Cluster struct {
 // A seat is a slot on one node.
 type seat struct{ slot, node string }
 
-// saved is kept in the demo's directory, so that it can be started again.
+// saved is the state that is stored in the demo's directory, so that the demo can be restarted.
 type saved struct {
 	Password string `json:"password"`
 	PIN      string `json:"pin"`
@@ -128,7 +128,8 @@ func (c *Cluster) prepareNode(i int, module string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg := config.File{Name: name, DataDir: filepath.Join(n.Dir, "data"), Socket: filepath.Join(n.Dir, "keyferry.sock"), RestartDir: filepath.Join(n.Dir, "restart.d"), CodesDir: codesDir(n.Dir),
+	cfg := config.File{Name: name, DataDir: filepath.Join(n.Dir, "data"), Socket: filepath.Join(n.Dir, "keyferry.sock"),
+		RestartDir: filepath.Join(n.Dir, "restart.d"), CodesDir: codesDir(n.Dir),
 		Modules: []config.Module{{Name: "softhsm", Path: module, Env: env}}, Cards: c.reader}
 	cfg.WebConf.Listen = fmt.Sprintf("127.0.0.1:%d", c.opts.PortBase+i)
 	cfg.WebConf.URL = "https://" + cfg.WebConf.Listen
@@ -162,7 +163,7 @@ func codesDir(dir string) string {
 	return fmt.Sprintf("/dev/shm/keyferry-demo-%x", sum[:6])
 }
 
-// Stop stops the daemons, all at once: no leader is left to hand over to.
+// Stop stops all daemons concurrently, since no node remains to take over as leader.
 func (c *Cluster) Stop() {
 	c.stopClient()
 	if c.backups != nil {

@@ -54,7 +54,9 @@ func Run(ctx context.Context, opts Options) error {
 			return err
 		}
 	}
-	for _, step := range []func(context.Context) error{c.JoinNodes, c.OpenSlots, c.createAdmin, c.createHolders, c.AwaitSlots, c.runStory, c.startClient, c.createExamples} {
+	steps := []func(context.Context) error{c.JoinNodes, c.OpenSlots, c.createAdmin, c.createHolders, c.AwaitSlots,
+		c.runStory, c.startClient, c.createExamples}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			if ctx.Err() != nil {
 				return nil // interrupted by the user

@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/node/signing"
 )
 
-// The labels of examples that others refer to.
+// The labels of example keys that other code refers to.
 const (
 	IssuingLabel = "Demo Issuing CA"
 	SigningLabel = "Release signing"
@@ -39,8 +39,8 @@ var exampleKeys = []exampleKey{
 	{GeneratedSlot, SigningLabel, "ec-p256", cluster.UseOther, issuing.ForCode, IssuingLabel, 730},
 }
 
-// createExamples fills a new demo with a small PKI, its users and its backups. It continues after an interruption, but once it
-// has finished, it never brings back what the user has removed.
+// createExamples fills a new demo with a small PKI, its clients and its backups. It resumes after an interruption, but once it
+// has finished, it never recreates what the user has removed.
 func (c *Cluster) createExamples(ctx context.Context) error {
 	if !c.saved.Examples || c.saved.Finished {
 		return nil
@@ -71,7 +71,8 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 	key := api.KeyRef{Slot: k.slot, Key: k.label}
 	status, err := api.GetCertificate.Call(ctx, c.api, key)
 	if api.CodeOf(err) == api.NotFound {
-		_, err = api.CreateKey.Call(ctx, c.api, api.CreateKeyRequest{SlotRef: api.SlotRef{Slot: k.slot}, NewKey: issuing.NewKey{Type: k.keyType, Label: k.label, Kind: k.kind}})
+		_, err = api.CreateKey.Call(ctx, c.api, api.CreateKeyRequest{SlotRef: api.SlotRef{Slot: k.slot},
+			NewKey: issuing.NewKey{Type: k.keyType, Label: k.label, Kind: k.kind}})
 	}
 	if err != nil || len(status.Chain) > 0 {
 		return err
@@ -91,7 +92,8 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
 	first := c.Nodes[0].api.api
 	app := cluster.App{Slots: []string{GeneratedSlot}, Restart: cluster.Restart{Kind: cluster.RestartNone}}
-	if _, err := api.PutApplication.Call(ctx, first, api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app}); err != nil {
+	request := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app}
+	if _, err := api.PutApplication.Call(ctx, first, request); err != nil {
 		return err
 	}
 	clients, err := api.ListSigningClients.Call(ctx, first, api.Page{})
@@ -109,7 +111,8 @@ func (c *Cluster) awaitCopies(ctx context.Context) error {
 	first := c.Nodes[0]
 	return first.Await(ctx, "all keys are on every node, with their certificates", func() (bool, error) {
 		list, err := first.api.coverage(ctx)
-		return err == nil && len(list) >= len(exampleKeys) && !slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return !k.Complete() || k.Certs == 0 }), nil
+		return err == nil && len(list) >= len(exampleKeys) &&
+			!slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return !k.Complete() || k.Certs == 0 }), nil
 	})
 }
 
@@ -139,7 +142,7 @@ func (c *Cluster) setUpBackups(ctx context.Context) error {
 	})
 }
 
-// drill has the first node verify the keys in its newest backup.
+// drill makes the first node verify the keys in its newest backup.
 func (c *Cluster) drill(ctx context.Context) error {
 	first := c.Nodes[0].api.api
 	status, err := api.GetBackupStatus.Call(ctx, first, api.None{})

@@ -45,7 +45,7 @@ func (n *Node) Start(ctx context.Context, cmd *exec.Cmd) error {
 	defer log.Close()
 	n.daemon = cmd
 	n.daemon.Stdout, n.daemon.Stderr = log, log
-	// A process group of its own keeps Ctrl-C from the daemon, so that the demo decides when it stops.
+	// A separate process group keeps Ctrl-C from reaching the daemon, so that the demo decides when it stops.
 	// Pdeathsig stops it if the demo is killed.
 	n.daemon.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	if err := startWithParent(n.daemon); err != nil {
@@ -62,8 +62,7 @@ func (n *Node) Start(ctx context.Context, cmd *exec.Cmd) error {
 	})
 }
 
-// Await polls f until it returns true or an error. It gives up when the daemon exits, or after two minutes;
-// the error then quotes what.
+// Await polls f until it returns true or an error. It fails if the daemon exits, or after two minutes with an error that quotes what.
 func (n *Node) Await(ctx context.Context, what string, f func() (bool, error)) error {
 	limit := time.After(2 * time.Minute)
 	for {

@@ -30,7 +30,7 @@ type pkcs11Client struct {
 	dir, socket string
 	stop        context.CancelFunc
 	ended       chan struct{}
-	err         error // why it has ended
+	err         error // the result of the agent, once it has ended
 }
 
 // FindClientModule returns the PKCS#11 module next to this program, or that of the package keyferry-client. It is empty without either.
@@ -97,7 +97,8 @@ func (c *Cluster) enroll(ctx context.Context, dir string) error {
 	if slices.ContainsFunc(clients, func(c signing.Standing) bool { return c.Name == ClientName }) {
 		added, err = api.CreateEnrollmentCode.Call(ctx, first, api.SigningClientRef{Name: ClientName})
 	} else {
-		added, err = api.AddSigningClient.Call(ctx, first, signing.NewClient{Name: ClientName, Slot: ManualSlot, Uses: cluster.KeyKinds(), PKCS11: true, Rights: rights})
+		added, err = api.AddSigningClient.Call(ctx, first,
+			signing.NewClient{Name: ClientName, Slot: ManualSlot, Uses: cluster.KeyKinds(), PKCS11: true, Rights: rights})
 	}
 	if err != nil { // an earlier demo may have policies
 		return fmt.Errorf("%w: %w", errNoClient, err)

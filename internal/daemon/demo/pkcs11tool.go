@@ -22,7 +22,7 @@ import (
 	"time"
 )
 
-// pkcs11Tool runs OpenSC's pkcs11-tool on a node's token. As a crypto.Signer it signs with the story's key.
+// pkcs11Tool runs OpenSC's pkcs11-tool on a node's token. As a crypto.Signer it signs with the key StoryID.
 type pkcs11Tool struct {
 	ctx    context.Context
 	path   string
@@ -34,13 +34,13 @@ type pkcs11Tool struct {
 
 func (p *pkcs11Tool) input() string { return filepath.Join(p.dir, "input") }
 
-// run runs it with something in its input file: OpenSC 0.26 wants to seek there, which a pipe cannot.
+// run writes in to the input file and runs the tool. OpenSC 0.26 seeks in its input, so a pipe does not work.
 func (p *pkcs11Tool) run(in []byte, args ...string) (string, error) {
 	if err := os.WriteFile(p.input(), in, 0o600); err != nil {
 		return "", err
 	}
 	m := p.node.Config.Modules[0]
-	// The code goes by the environment of the child, where other users do not see it.
+	// The code is passed in the child's environment, where other users cannot see it.
 	args = append([]string{"--module", m.Path, "--token-label", ManualSlot, "--login", "--pin", "env:KEYFERRY_DEMO_PIN"}, args...)
 	cmd := exec.CommandContext(p.ctx, p.path, args...)
 	cmd.Env = append(os.Environ(), "KEYFERRY_DEMO_PIN="+p.pin, "SOFTHSM2_CONF="+m.Env["SOFTHSM2_CONF"])
@@ -71,7 +71,8 @@ func (p *pkcs11Tool) createCertificate() error {
 	}
 	now := time.Now()
 	t := &x509.Certificate{SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: StoryLabel, Organization: []string{"Demo"}},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(10, 0, 0), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
+		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(10, 0, 0), IsCA: true, BasicConstraintsValid: true,
+		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, p.public, p)
 	if err != nil {
 		return err
@@ -80,8 +81,8 @@ func (p *pkcs11Tool) createCertificate() error {
 	return err
 }
 
-// ParseListedKey finds a public key by its label in a listing of pkcs11-tool. Each version has its own words and line breaks
-// there, so this looks for the value: an OCTET STRING with the uncompressed point.
+// ParseListedKey finds a public key by its label in a listing of pkcs11-tool. The wording and line breaks differ between
+// versions, so it looks for the value: an OCTET STRING with the uncompressed point.
 func ParseListedKey(list, label string, curve elliptic.Curve) (*ecdsa.PublicKey, error) {
 	size := 1 + 2*((curve.Params().BitSize+7)/8)
 	point := regexp.MustCompile(fmt.Sprintf(":04%02x(04[0-9a-f]{%d})", size, 2*(size-1)))
@@ -104,7 +105,8 @@ func (p *pkcs11Tool) Public() crypto.PublicKey { return p.public }
 // Sign implements crypto.Signer with the token's key.
 func (p *pkcs11Tool) Sign(_ io.Reader, digest []byte, _ crypto.SignerOpts) ([]byte, error) {
 	out := filepath.Join(p.dir, "signature")
-	if _, err := p.run(digest, "--id", StoryID, "--sign", "--mechanism", "ECDSA", "--input-file", p.input(), "--output-file", out, "--signature-format", "rs"); err != nil {
+	if _, err := p.run(digest, "--id", StoryID, "--sign", "--mechanism", "ECDSA", "--input-file", p.input(),
+		"--output-file", out, "--signature-format", "rs"); err != nil {
 		return nil, err
 	}
 	raw, err := os.ReadFile(out)

@@ -40,7 +40,7 @@ type ReadyCards struct {
 type ReadyCard struct {
 	Name     string `json:"name"` // of its directory, and of its holder's account if it has one
 	Label    string `json:"label"`
-	PIN      string `json:"pin"`                // the first one
+	PIN      string `json:"pin"`                // the initial PIN
 	Password string `json:"password,omitempty"` // of the account
 }
 
@@ -91,7 +91,7 @@ func writeJSON(path string, v any) error {
 	return files.Write(path, append(b, '\n'), 0o600)
 }
 
-// removeReady removes the ready file, so that nobody takes an old one for this run's.
+// removeReady removes the ready file, so that an old one is not mistaken for this run's.
 func (c *Cluster) removeReady() error {
 	if err := os.Remove(c.opts.ReadyFile); c.opts.ReadyFile != "" && err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err

@@ -69,7 +69,8 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 		for _, v := range list.Here {
 			here[v.Label] = v
 		}
-		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: cluster.Manual, Code: []byte(c.saved.PIN), Sync: c.opts.Sync}, {Label: GeneratedSlot, Mode: cluster.Generated, Sync: c.opts.Sync}} {
+		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: cluster.Manual, Code: []byte(c.saved.PIN), Sync: c.opts.Sync},
+			{Label: GeneratedSlot, Mode: cluster.Generated, Sync: c.opts.Sync}} {
 			v, ok := here[s.Label]
 			c.codeChanged = c.codeChanged || ok && s.Label == ManualSlot && v.Mode != cluster.Manual
 			var err error
@@ -132,7 +133,7 @@ func (c *Cluster) slotsReady(ctx context.Context, n *Node) bool {
 	return true
 }
 
-// createAdmin creates the first administrator through the setup page, as a person does.
+// createAdmin creates the first administrator through the setup page.
 func (c *Cluster) createAdmin(ctx context.Context) error {
 	first := c.Nodes[0]
 	code, err := first.api.firstCode(ctx)
@@ -160,7 +161,7 @@ func (c *Cluster) createAdmin(ctx context.Context) error {
 
 func (c *Cluster) caFile() string { return filepath.Join(c.Nodes[0].Config.DataDir, "owner.pem") }
 
-// browser is a client that trusts the cluster's owner certificate only.
+// browser returns an HTTP client that trusts only the cluster's owner certificate.
 func (c *Cluster) browser() (*http.Client, error) {
 	pem, err := os.ReadFile(c.caFile())
 	if err != nil {

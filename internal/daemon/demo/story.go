@@ -16,7 +16,7 @@ const (
 	StoryID    = "ca01"
 )
 
-// runStory creates a CA key on node1 with a program that knows nothing of Keyferry.
+// runStory creates a CA key on node1 with a program that is unaware of Keyferry.
 func (c *Cluster) runStory(ctx context.Context) error {
 	if !c.opts.Story || c.saved.Finished || c.closed[seat{ManualSlot, c.Nodes[0].Name}] {
 		return nil

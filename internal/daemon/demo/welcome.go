@@ -48,7 +48,7 @@ Press Ctrl-C to stop the demo. Run the same command to continue.
 `, n[0].Config.Socket, os.Args[0])
 }
 
-// printStory describes a demo that has at most the story's key.
+// printStory describes a demo that has at most the key StoryLabel.
 func (c *Cluster) printStory() {
 	switch {
 	case !c.opts.Story:

@@ -21,7 +21,7 @@ const (
 	fillDir = unix.R_OK | unix.W_OK | unix.X_OK
 )
 
-// access asks the kernel, so that access control lists and capabilities count.
+// access asks the kernel, so that access control lists and capabilities are considered.
 func access(path string, mode uint32) error {
 	return unix.Faccessat(unix.AT_FDCWD, path, mode, unix.AT_EACCESS)
 }
@@ -31,7 +31,7 @@ func missing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// readable returns why the daemon cannot read a file.
+// readable returns an error if the daemon cannot read a file.
 func (c *checker) readable(path string) error {
 	// systemd provides credentials only to the running service.
 	if strings.HasPrefix(path, "/run/credentials/") && access(path, read) != nil {
@@ -46,7 +46,7 @@ func (c *checker) readable(path string) error {
 	return nil
 }
 
-// writableDir returns why the daemon cannot create files in a directory.
+// writableDir returns an error if the daemon cannot create files in a directory.
 func (c *checker) writableDir(path string) error {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() {
 		return failure(path+" is not a directory", "move that file away, or correct the setting")
@@ -76,20 +76,22 @@ func (c *checker) creatableDir(path string) error {
 		fmt.Sprintf("install -d -o %s -g %s %s", c.Account.User, c.group(), quoted(path)))
 }
 
-// sandbox returns why the unit keeps the daemon from a path. The checks themselves run outside the unit.
+// sandbox returns an error if the unit keeps the daemon from a path. The checks themselves run outside the unit.
 func (c *checker) sandbox(path string, mode uint32) error {
 	for _, p := range []string{path, resolved(path)} {
 		if c.Account.Unit.Hides(p) {
-			return failure(systemd.UnitName+" hides "+p+" from the daemon", "use a place outside /home and /root, or change ProtectHome= or InaccessiblePaths= with \"systemctl edit keyferry\"")
+			return failure(systemd.UnitName+" hides "+p+" from the daemon",
+				"use a place outside /home and /root, or change ProtectHome= or InaccessiblePaths= with \"systemctl edit keyferry\"")
 		}
 	}
 	if mode&unix.W_OK != 0 && c.Account.Unit.Protects(resolved(path)) {
-		return failure(systemd.UnitName+" makes "+path+" read-only for the daemon", "use a place below /var, or add it to ReadWritePaths= with \"systemctl edit keyferry\"")
+		return failure(systemd.UnitName+" makes "+path+" read-only for the daemon",
+			"use a place below /var, or add it to ReadWritePaths= with \"systemctl edit keyferry\"")
 	}
 	return nil
 }
 
-// usable returns why the daemon lacks a kind of access to path.
+// usable returns an error if the daemon cannot access path with mode.
 func (c *checker) usable(path string, mode uint32) error {
 	if err := c.sandbox(path, mode); err != nil {
 		return err
@@ -108,7 +110,7 @@ func (c *checker) usable(path string, mode uint32) error {
 	}
 }
 
-// denied names what keeps the daemon out, which may be a directory on the way.
+// denied explains a denied access. The cause may be a parent directory.
 func (c *checker) denied(path string, mode uint32) error {
 	verb := "read"
 	if mode&unix.W_OK != 0 {
@@ -137,7 +139,7 @@ func (c *checker) denied(path string, mode uint32) error {
 		return failure(text, fmt.Sprintf("chgrp %s %s && chmod g+r %[2]s", c.group(), quoted(at)))
 	case at == config.DefaultDataDir:
 		return failure(text, c.takeOver(at))
-	case info.IsDir(): // which may be /run or /var/backups
+	case info.IsDir(): // it may be /run or /var/backups
 		return failure(text, fmt.Sprintf("use a directory that is for Keyferry only; if this one is: chown %s %s && chmod u+rwx %[2]s", user, quoted(at)))
 	case mode == read:
 		return failure(text, fmt.Sprintf("chown %s %s && chmod u+r %[2]s", user, quoted(at)))
@@ -145,7 +147,7 @@ func (c *checker) denied(path string, mode uint32) error {
 	return failure(text, fmt.Sprintf("chown %s %s && chmod u+rw %[2]s", user, quoted(at)))
 }
 
-// obstacle returns the last thing on the way to path that can be seen. It follows links, as those of certbot lead into a closed directory.
+// obstacle returns the last visible component of path. It follows links, since those of certbot lead into an inaccessible directory.
 func obstacle(path string) (string, fs.FileInfo) {
 	for range 255 { // links can form a loop
 		info, err := os.Lstat(path)
@@ -165,7 +167,7 @@ func obstacle(path string) (string, fs.FileInfo) {
 	return path, nil
 }
 
-// firstClosed returns the first thing in a tree that the daemon cannot change, such as a file that root has left there, or "".
+// firstClosed returns the first path in a tree that the daemon cannot change, such as a file that root has left there, or "".
 func firstClosed(root string) (closed string) {
 	filepath.WalkDir(resolved(root), func(path string, d fs.DirEntry, err error) error {
 		mode := uint32(change)
@@ -186,7 +188,7 @@ func firstClosed(root string) (closed string) {
 	return closed
 }
 
-// takeOver is the command that gives the daemon a tree. It resolves links, so that root sees what it gives away.
+// takeOver returns the command that makes the daemon own a tree. It resolves links, so that root sees which tree that is.
 func (c *checker) takeOver(root string) string {
 	return fmt.Sprintf("chown -R %s %s && chmod -R u+rwX %[2]s", c.Account.User, quoted(resolved(root)))
 }
@@ -203,7 +205,7 @@ func (c *checker) group() string { return systemd.GroupName(c.Account.GID) }
 
 var plainPath = regexp.MustCompile(`^[\w./+:@-]+$`)
 
-// quoted makes a path one word for a shell.
+// quoted quotes a path for a shell, if necessary.
 func quoted(path string) string {
 	if plainPath.MatchString(path) {
 		return path

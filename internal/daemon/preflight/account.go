@@ -19,13 +19,13 @@ import (
 // ChildCommand is the argument with which the program must call Child.
 const ChildCommand = "check-worker"
 
-// A Daemon is the process that answers on the configured socket. The zero Daemon is none.
+// A Daemon is the process that answers on the configured socket. The zero value means that none does.
 type Daemon struct {
 	PID int
 	UID uint32
 	// Cards are its modules for smart cards, whose logins a second process could end.
 	Cards []string
-	// Silent is true if it did not say which modules it has.
+	// Silent is true if it did not report its modules.
 	Silent bool
 }
 
@@ -37,7 +37,8 @@ func Check(ctx context.Context, path string, find func(ctx context.Context, sock
 		return Report{}, fmt.Errorf("%w. Run this command as root", err)
 	}
 	if err != nil {
-		return Report{Findings: []Finding{{Subject: "configuration", Result: Failed, Text: err.Error()}, withoutConfiguration, checkSwap(systemd.Account{}), checkClock("")}}, nil
+		invalid := Finding{Subject: "configuration", Result: Failed, Text: err.Error()}
+		return Report{Findings: []Finding{invalid, withoutConfiguration, checkSwap(systemd.Account{}), checkClock("")}}, nil
 	}
 	account, err := systemd.Find(ctx, path, cfg.DataDir)
 	if err != nil {
@@ -78,7 +79,7 @@ func runAs(ctx context.Context, q request) ([]Finding, error) {
 	return findings, err
 }
 
-// Child is the other end of runAs.
+// Child runs the checks in the process that runAs starts.
 func Child(ctx context.Context, in io.Reader, out io.Writer) error {
 	var q request
 	if err := json.NewDecoder(in).Decode(&q); err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A network is what this machine knows about names and addresses.
+// A network holds this machine's addresses and its resolver.
 type network struct {
 	own    []netip.Addr
 	lookup func(ctx context.Context, host string) ([]netip.Addr, error)
@@ -32,7 +32,7 @@ func thisNetwork() network {
 	return n
 }
 
-// addresses checks what this machine can know about the addresses that others use.
+// addresses checks the advertised addresses, as far as that is possible from this machine.
 func (c *checker) addresses(ctx context.Context, n network) {
 	host, port, _ := net.SplitHostPort(c.cfg.Peer.Address) // the configuration is valid
 	c.address(ctx, n, "peer.address", host, port, c.cfg.Peer.Listen, "other nodes")
@@ -48,7 +48,8 @@ func (c *checker) address(ctx context.Context, n network, setting, host, port, l
 	}
 	listenHost, listenPort, _ := net.SplitHostPort(listen)
 	if listenPort != port || listenHost == "localhost" || net.ParseIP(listenHost).IsLoopback() {
-		c.add(setting, Unchecked, fmt.Sprintf("%s connect to %s, and the daemon listens on %s", who, net.JoinHostPort(host, port), listen), "unless a proxy forwards the connections, correct one of the two")
+		c.add(setting, Unchecked, fmt.Sprintf("%s connect to %s, and the daemon listens on %s", who, net.JoinHostPort(host, port), listen),
+			"unless a proxy forwards the connections, correct one of the two")
 		return
 	}
 	ips, err := n.lookup(ctx, host)
@@ -59,10 +60,12 @@ func (c *checker) address(ctx context.Context, n network, setting, host, port, l
 	ips = slices.DeleteFunc(ips, func(ip netip.Addr) bool { return ip.IsLoopback() || ip.IsLinkLocalUnicast() })
 	switch {
 	case len(ips) == 0: // as with the line for 127.0.1.1 in Debian's /etc/hosts
-		c.add(setting, Unchecked, fmt.Sprintf("%s is a loopback address here, which does not show whether %s can resolve it", host, who), "run \"getent hosts "+host+"\" on another machine; if that fails, use "+other)
+		c.add(setting, Unchecked, fmt.Sprintf("%s is a loopback address here, which does not show whether %s can resolve it", host, who),
+			"run \"getent hosts "+host+"\" on another machine; if that fails, use "+other)
 	case slices.ContainsFunc(ips, func(ip netip.Addr) bool { return slices.Contains(n.own, ip.Unmap()) }):
 		c.ok(setting, "%s is an address of this machine; firewalls must let %s reach port %s", host, who, port)
 	default:
-		c.add(setting, Warning, fmt.Sprintf("%s is %s, which is not an address of this machine", host, ips[0].Unmap()), "unless that forwards the connections, correct DNS or use "+other)
+		c.add(setting, Warning, fmt.Sprintf("%s is %s, which is not an address of this machine", host, ips[0].Unmap()),
+			"unless that forwards the connections, correct DNS or use "+other)
 	}
 }

@@ -29,7 +29,7 @@ func (c *checker) cards() {
 		return
 	}
 	all := cfg.Worker()
-	all.Readers = nil // to name the others
+	all.Readers = nil // list all readers, so that the message can name the others
 	found, err := cardworker.Connected(all)
 	if !c.passes(subject, err) {
 		return
@@ -39,7 +39,8 @@ func (c *checker) cards() {
 	case len(usable) > 0:
 		c.ok(subject, "%s loads; readers: %s", cfg.Module, strings.Join(usable, ", "))
 	case len(found) > 0:
-		c.add(subject, Warning, fmt.Sprintf("no connected reader is in cards.readers; connected are: %s", strings.Join(found, ", ")), "connect the reader, or correct its name")
+		c.add(subject, Warning, fmt.Sprintf("no connected reader is in cards.readers; connected are: %s", strings.Join(found, ", ")),
+			"connect the reader, or correct its name")
 	default:
 		c.add(subject, Warning, cfg.Module+" loads, but shows no reader", "connect one; a USB token is its own reader, and shows only while it is plugged in")
 	}

@@ -32,11 +32,13 @@ func (c *checker) certificate(now time.Time) {
 	names, until := strings.Join(cert.Names, ", "), cert.Expires.UTC().Format(time.RFC3339)
 	switch {
 	case !cert.Covers(u.Hostname()):
-		c.add(subject, Warning, fmt.Sprintf("it is for %s, so browsers at %s get the node's own certificate", names, c.cfg.WebConf.URL), "correct webconf.url, or get a certificate for "+u.Hostname())
+		c.add(subject, Warning, fmt.Sprintf("it is for %s, so browsers at %s get the node's own certificate", names, c.cfg.WebConf.URL),
+			"correct webconf.url, or get a certificate for "+u.Hostname())
 	case cert.Due(now):
 		c.add(subject, Warning, "it expires at "+until, "renew it")
 	case cert.NoIssuer:
-		c.add(subject, Warning, "the certificate of its issuer, "+cert.Issuer+", is not in the files", "unless browsers trust that issuer directly, append its certificate to "+files.Certificate)
+		c.add(subject, Warning, "the certificate of its issuer, "+cert.Issuer+", is not in the files",
+			"unless browsers trust that issuer directly, append its certificate to "+files.Certificate)
 	default:
 		c.ok(subject, "it matches its key, and is valid for %s until %s", names, until)
 	}

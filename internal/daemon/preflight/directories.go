@@ -44,7 +44,7 @@ func (c *checker) inUse() (used, known bool) {
 	return errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB), unix.EWOULDBLOCK), true
 }
 
-// socket also finds out whether this node's daemon is running.
+// socket checks the socket's path, and detects whether this node's daemon is running.
 func (c *checker) socket() {
 	const subject = "socket"
 	path := c.cfg.Socket
@@ -59,9 +59,11 @@ func (c *checker) socket() {
 		c.add(subject, Failed, fmt.Sprintf("process %d answers on %s, and has another data directory than %s", c.Daemon.PID, path, c.cfg.DataDir),
 			"correct data_dir, or give each node on this machine its own socket")
 	case c.Daemon.PID != 0:
-		c.add(subject, Unchecked, fmt.Sprintf("process %d answers on %s, and may not be this node's daemon", c.Daemon.PID, path), "correct the permissions of data_dir first")
+		c.add(subject, Unchecked, fmt.Sprintf("process %d answers on %s, and may not be this node's daemon", c.Daemon.PID, path),
+			"correct the permissions of data_dir first")
 	case used:
-		c.add(subject, Failed, fmt.Sprintf("a daemon uses %s, and does not answer on %s", c.cfg.DataDir, path), "if socket has changed, restart the daemon; otherwise give each node its own data_dir")
+		c.add(subject, Failed, fmt.Sprintf("a daemon uses %s, and does not answer on %s", c.cfg.DataDir, path),
+			"if socket has changed, restart the daemon; otherwise give each node its own data_dir")
 	default:
 		if info, err := os.Lstat(path); err == nil && info.Mode().Type() != fs.ModeSocket {
 			c.add(subject, Failed, path+" exists and is not a socket", "move it away, or correct the setting")
@@ -81,7 +83,8 @@ func (c *checker) codesDir() {
 
 func (c *checker) restarts() {
 	if units := c.cfg.Units; len(units) > 0 {
-		c.add("restart_units", Unchecked, "only a restart shows whether systemd allows it for "+strings.Join(units, ", "), "restart each application once from Keyferry")
+		c.add("restart_units", Unchecked, "only a restart shows whether systemd allows it for "+strings.Join(units, ", "),
+			"restart each application once from Keyferry")
 	}
 	const subject = "restart_dir"
 	dir := c.cfg.RestartDir
@@ -106,7 +109,7 @@ func (c *checker) restarts() {
 		if strings.HasPrefix(f.Name(), ".") || strings.HasPrefix(f.Name(), "README") {
 			continue
 		}
-		// Only a warning: no application may use this file.
+		// This is only a warning, because the file may be unused.
 		if err := apps.CheckCommand(path); err != nil {
 			c.add(subject, Warning, err.Error(), "make it a regular file of root with mode 755, or remove it")
 		} else if access(path, unix.R_OK|unix.X_OK) != nil {

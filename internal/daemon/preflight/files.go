@@ -9,8 +9,8 @@ import (
 	"github.com/keyferry/keyferry/node/backups"
 )
 
-// files checks the files that a section names: that the daemon can read them, that no secret is public, and then their content
-// with use. It reports whether all is well. Empty names are skipped.
+// files checks the files that a section names: that the daemon can read them, that no secret is world-readable, and then their
+// content with use. It reports whether the checks pass. Empty names are skipped.
 func (c *checker) files(subject string, secrets, public []string, use func() error) bool {
 	good := true
 	all := slices.Concat(secrets, public)
@@ -21,13 +21,14 @@ func (c *checker) files(subject string, secrets, public []string, use func() err
 		if !c.passes(subject, c.readable(path)) {
 			good = false
 		} else if info, err := os.Stat(path); err == nil && i < len(secrets) && info.Mode()&0o004 != 0 {
-			c.add(subject, Warning, path+" has a secret, and its mode lets all users read it", fmt.Sprintf("chown %s %s && chmod 600 %[2]s", c.Account.User, quoted(path)))
+			c.add(subject, Warning, path+" has a secret, and its mode lets all users read it",
+				fmt.Sprintf("chown %s %s && chmod 600 %[2]s", c.Account.User, quoted(path)))
 		}
 	}
 	return good && c.passes(subject, use())
 }
 
-// notEmpty is for secrets that have no form.
+// notEmpty checks a secret that has no fixed format.
 func notEmpty(path string) error {
 	info, err := os.Stat(path)
 	if err == nil && info.Size() == 0 {

@@ -26,7 +26,7 @@ func (l listener) holder() string {
 	return fmt.Sprintf("%s (process %d)", l.Program, l.PID)
 }
 
-// listeners lists what proc(5) shows, which may be nothing.
+// listeners returns the listeners that proc(5) shows, which may be none.
 func listeners() (list []listener) {
 	byLink := map[string]int{} // as in /proc/PID/fd -> index in list
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {

@@ -45,14 +45,15 @@ func judgeSwap(root fs.FS, locked bool) Finding {
 	case plain != nil:
 		return Finding{"swap", Warning, "authentication codes in memory can be written to " + strings.Join(plain, ", "), remedy}
 	case encrypted != nil:
-		return Finding{"swap", Unchecked, strings.Join(encrypted, ", ") + " is encrypted, but its key may outlast a restart", "make sure that /etc/crypttab takes the key from /dev/urandom"}
+		return Finding{"swap", Unchecked, strings.Join(encrypted, ", ") + " is encrypted, but its key may outlast a restart",
+			"make sure that /etc/crypttab takes the key from /dev/urandom"}
 	case inMemory != nil:
 		return Finding{Subject: "swap", Result: OK, Text: "only in memory: " + strings.Join(inMemory, ", ")}
 	}
 	return Finding{Subject: "swap", Result: OK, Text: "this machine has none"}
 }
 
-// checkClock takes "" for a data directory that is not known.
+// checkClock checks the system clock. dataDir is "" if it is not known.
 func checkClock(dataDir string) Finding {
 	var written time.Time
 	if info, err := os.Stat(filepath.Join(dataDir, "node.db")); err == nil && dataDir != "" {
@@ -63,14 +64,15 @@ func checkClock(dataDir string) Finding {
 	return judgeClock(time.Now(), written, time.Duration(state.Maxerror)*time.Microsecond, err)
 }
 
-// unsynchronized is the error that the kernel reports while no time service corrects the clock.
+// unsynchronized is the maximum error that the kernel reports while no time service corrects the clock.
 const unsynchronized = 16 * time.Second
 
 func judgeClock(now, written time.Time, maxError time.Duration, err error) Finding {
 	const remedy = "run a time service such as systemd-timesyncd or chrony, with the same source on all nodes"
 	switch {
 	case written.Sub(now) > syncpkg.MaxSkew:
-		return Finding{"clock", Warning, fmt.Sprintf("it is %s here, but the node's data was written at %s: the clock was set back", now.UTC().Format(time.RFC3339), written.UTC().Format(time.RFC3339)), remedy}
+		return Finding{"clock", Warning, fmt.Sprintf("it is %s here, but the node's data was written at %s: the clock was set back",
+			now.UTC().Format(time.RFC3339), written.UTC().Format(time.RFC3339)), remedy}
 	case err != nil:
 		return Finding{"clock", Unchecked, "the kernel does not say whether the clock is synchronized: " + err.Error(), "see \"timedatectl\""}
 	case maxError >= unsynchronized:

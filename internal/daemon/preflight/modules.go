@@ -20,7 +20,8 @@ func (c *checker) modules(ctx context.Context) {
 		c.module(ctx, m)
 	}
 	if name := c.member.Module; name != "" && !slices.ContainsFunc(c.cfg.Modules, func(m config.Module) bool { return m.Name == name }) {
-		c.add("module "+name, Failed, "this node has its identity in that module, which is not in the configuration", fmt.Sprintf("add a [[module]] with name = %q", name))
+		c.add("module "+name, Failed, "this node has its identity in that module, which is not in the configuration",
+			fmt.Sprintf("add a [[module]] with name = %q", name))
 	}
 	for _, l := range c.cfg.Libraries {
 		subject := "library " + l.Name
@@ -58,7 +59,8 @@ func (c *checker) module(ctx context.Context, m config.Module) {
 	defer module.Close()
 	info, err := module.Info(ctx)
 	if err != nil {
-		c.add(subject, Failed, err.Error(), fmt.Sprintf("check the module's path and env, and that user %s can use the HSM's device, files and service; vendors often have a group for that", c.Account.User))
+		c.add(subject, Failed, err.Error(), fmt.Sprintf("check the module's path and env, and that user %s can use the HSM's device, files and service; "+
+			"vendors often have a group for that", c.Account.User))
 		return
 	}
 	if hsm.ProfileOf(info).OnCard() {
@@ -67,7 +69,7 @@ func (c *checker) module(ctx context.Context, m config.Module) {
 	c.tokens(subject, m.Name == c.member.Module, info)
 }
 
-// tokens judges what a module shows. identity is true if the node's own token should be there.
+// tokens checks the tokens that a module lists. identity is true if the node's own token should be among them.
 func (c *checker) tokens(subject string, identity bool, info hsm.Info) {
 	product := info.Description
 	if maker := hsm.MakerOf(info); maker != nil {
@@ -91,7 +93,7 @@ func (c *checker) tokens(subject string, identity bool, info hsm.Info) {
 
 const debianSoftHSM = "/etc/softhsm/softhsm2.conf"
 
-// tokenFiles reports whether a module that is software can use its files. If it cannot, SoftHSM fails without a reason, or hides a token.
+// tokenFiles reports whether a software module can use its files. If it cannot, SoftHSM fails without a reason, or hides a token.
 func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 	good, dir := true, m.Folder()
 	if config.ModuleName(m.Path) == "softhsm" {
@@ -102,7 +104,7 @@ func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 		good = conf == "" || c.passes(subject, c.readable(conf))
 	}
 	if dir == "" && !good {
-		dir = c.TokenDirs[m.Name] // as the caller, who may be root, could read it
+		dir = c.TokenDirs[m.Name] // as determined by the caller, who may be root
 	}
 	if dir == "" || !c.passes(subject, c.writableDir(dir)) {
 		return good && dir == ""
@@ -116,7 +118,8 @@ func (c *checker) tokenFiles(subject string, m hsm.Config) bool {
 			continue
 		}
 		if token.Type()&fs.ModeSymlink != 0 { // the daemon's user may have created it, and it can lead anywhere
-			c.add(subject, Warning, fmt.Sprintf("%s is a link to something that user %s cannot read and write", path, c.Account.User), "remove the link, or check where it leads")
+			c.add(subject, Warning, fmt.Sprintf("%s is a link to something that user %s cannot read and write", path, c.Account.User),
+				"remove the link, or check where it leads")
 			continue
 		}
 		// The directory may be shared with programs of other users.

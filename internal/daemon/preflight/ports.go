@@ -42,7 +42,7 @@ func overlap(a, b netip.AddrPort) bool {
 	return a.Port() != 0 && a.Port() == b.Port() && (all(a.Addr()) || all(b.Addr()) || a.Addr().Unmap() == b.Addr().Unmap())
 }
 
-// port listens for a moment, which is the only test that considers all of the kernel's rules.
+// port listens briefly, which is the only test that considers all of the kernel's rules.
 func (c *checker) port(setting, address string, at netip.AddrPort) {
 	ln, err := net.Listen("tcp", address)
 	switch {
@@ -57,7 +57,8 @@ func (c *checker) port(setting, address string, at netip.AddrPort) {
 		c.add(setting, Failed, fmt.Sprintf("user %s may not listen on port %d", c.Account.User, at.Port()),
 			"start the daemon with AmbientCapabilities=CAP_NET_BIND_SERVICE, as the packaged unit does, or use a port above 1023")
 	case errors.Is(err, unix.EADDRNOTAVAIL):
-		c.add(setting, Failed, fmt.Sprintf("this machine does not have the address of %s", address), fmt.Sprintf("to listen on all addresses, use \":%d\"", at.Port()))
+		c.add(setting, Failed, fmt.Sprintf("this machine does not have the address of %s", address),
+			fmt.Sprintf("to listen on all addresses, use \":%d\"", at.Port()))
 	default:
 		c.add(setting, Failed, err.Error(), "correct the setting")
 	}
@@ -69,7 +70,7 @@ func (c *checker) portInUse(setting, address string, at netip.AddrPort) {
 		if !overlap(l.Address, at) {
 			continue
 		}
-		// Only root can see the sockets of the daemon's process, since that forbids debugging.
+		// Only root can see the sockets of the daemon's process, because that process disables debugging.
 		if own = c.ownDaemon && (l.PID == c.Daemon.PID || l.PID == 0 && l.UID == c.Daemon.UID); !own {
 			c.add(setting, Failed, address+" is in use by "+l.holder(), "stop that program, or change "+setting)
 			return

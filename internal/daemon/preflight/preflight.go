@@ -27,7 +27,7 @@ const (
 	Unchecked Result = "unchecked" // nothing is known
 )
 
-// A Finding is what one check has found.
+// A Finding is the result of one check, with its explanation.
 type Finding struct {
 	Subject string `json:"subject"` // a setting, or swap or clock
 	Result  Result `json:"result"`
@@ -41,7 +41,7 @@ type Report struct {
 	Findings  []Finding `json:"findings"`
 }
 
-// Count returns how many findings have a result.
+// Count returns the number of findings with the given result.
 func (r Report) Count(result Result) (n int) {
 	for _, f := range r.Findings {
 		if f.Result == result {
@@ -51,7 +51,7 @@ func (r Report) Count(result Result) (n int) {
 	return n
 }
 
-// A request has what the checks need to know and the daemon's user may be unable to find out.
+// A request holds the inputs of the checks that the daemon's user may be unable to determine.
 type request struct {
 	Path      string
 	Account   systemd.Account
@@ -88,7 +88,7 @@ func (c *checker) passes(subject string, err error) bool {
 	return err == nil
 }
 
-// A remedied error keeps the remedy apart from the cause.
+// A remedied is an error with separate cause and remedy.
 type remedied struct {
 	result       Result
 	text, remedy string
@@ -150,7 +150,7 @@ func (c *checker) configuration() bool {
 	return true
 }
 
-// describe says whose permissions the checks had.
+// describe describes the account and permissions that the checks ran with.
 func describe(a systemd.Account) string {
 	text := fmt.Sprintf("%s (%s); groups: %s", a.User, a.Why, strings.Join(a.GroupNames(), ", "))
 	switch {

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// A Part is one file of a bundle. With Err, it is incomplete or, without Text, missing.
+// A Part is one file of a bundle. If Err is set, the part is incomplete, or missing if Text is empty.
 type Part struct {
 	Name  string
 	About string
@@ -34,7 +34,7 @@ func (b *Bundle) Add(name, about string, collect func() (string, error)) {
 	b.Parts = append(b.Parts, Part{name, about, text, err})
 }
 
-// Gaps says for each part that is missing or incomplete why it is.
+// Gaps returns the reason for each missing or incomplete part.
 func (b *Bundle) Gaps() (list []string) {
 	for _, p := range b.Parts {
 		if p.Err != nil {
@@ -74,7 +74,7 @@ func (b *Bundle) Write(to io.Writer) error {
 	return errors.Join(archive.Close(), zip.Close())
 }
 
-// Stamp is a time for file names.
+// Stamp formats a time for file names.
 func Stamp(t time.Time) string { return t.UTC().Format("20060102T150405Z") }
 
 func (b *Bundle) readme() string {

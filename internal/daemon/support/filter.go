@@ -15,8 +15,8 @@ import (
 
 const hidden = config.Hidden
 
-// A Filter removes secrets from text. The daemon logs none itself, but an error can quote the configuration file, and modules print
-// what they like.
+// A Filter removes secrets from text. The daemon logs none itself, but an error can quote the configuration file, and modules can
+// print anything.
 type Filter struct {
 	ModuleOutput bool // keep what modules have printed
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// maxLog is how many bytes of each log a bundle contains at most: several thousand lines.
+// maxLog limits the bytes of each log in a bundle. That is several thousand lines.
 const maxLog = 1 << 20
 
 // A Log keeps the last lines that were written to it. The zero value is ready to use.
@@ -33,7 +33,7 @@ func (l *Log) String() string {
 	return string(lastLines(l.text))
 }
 
-// lastLines returns at most maxLog bytes. It never returns the rest of a line, which a Filter would not recognize.
+// lastLines returns at most maxLog bytes. It never starts within a line, which a Filter would not recognize.
 func lastLines(text []byte) []byte {
 	if len(text) <= maxLog {
 		return text
@@ -60,7 +60,7 @@ func Tail(path string) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case !bytes.Contains(text, []byte(" level=")) && !bytes.Contains(text, []byte("keyferry: ")): // it could be any file, also one with a key
+	case !bytes.Contains(text, []byte(" level=")) && !bytes.Contains(text, []byte("keyferry: ")): // it could be any file, even a key
 		return "", fmt.Errorf("%s contains no lines of the daemon's log; if it is compressed, unpack it first", path)
 	}
 	return string(lastLines(text)), nil

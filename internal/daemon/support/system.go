@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// runLimit is how long a program may take. A bundle is needed most when something hangs.
+// runLimit limits a program's run time, because a bundle is needed most when something hangs.
 const runLimit = time.Minute
 
-// Run returns what a program prints on its standard output, also if it fails.
+// Run returns the standard output of a program, even if it fails.
 func Run(ctx context.Context, program string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, runLimit, fmt.Errorf("it has not finished in %s", runLimit))
 	defer cancel()

@@ -15,8 +15,9 @@ import (
 // Unit is the name of the daemon's systemd unit.
 const Unit = "keyferry.service"
 
-// unitDirs are where systemd looks for units, by priority.
-const unitDirs = "/etc/systemd/system.control:/run/systemd/system.control:/etc/systemd/system:/run/systemd/system:/usr/local/lib/systemd/system:/usr/lib/systemd/system:/lib/systemd/system"
+// unitDirs is systemd's search path for units, by priority.
+const unitDirs = "/etc/systemd/system.control:/run/systemd/system.control:/etc/systemd/system:/run/systemd/system:" +
+	"/usr/local/lib/systemd/system:/usr/lib/systemd/system:/lib/systemd/system"
 
 // UnitFiles returns the unit and its drop-ins, without comments and without values that could be secret. The filter learns those
 // values. It reads the files itself, because systemctl needs a running systemd.
@@ -58,7 +59,8 @@ var (
 	assignment  = regexp.MustCompile(`[=:]([^\s"']+)`)
 
 	// harmless are the directives whose values are shown. Any other is hidden, also a mistyped one.
-	harmless = regexp.MustCompile(`^((Protect|Private|Restrict|Limit|Memory|SystemCall|Device|Timeout|Restart|Kill|OOM|CPU|Tasks|Condition|StartLimit|IPAddress)\w*|` +
+	harmless = regexp.MustCompile(`^((Protect|Private|Restrict|Limit|Memory|SystemCall|Device|Timeout|Restart|Kill|OOM|CPU|Tasks|` +
+		`Condition|StartLimit|IPAddress)\w*|` +
 		`\w+(Paths|Directory|DirectoryMode|DirectoryPreserve)|Description|Documentation|Wants|Requires|RequiresMountsFor|After|Before|BindsTo|PartOf|WantedBy|` +
 		`Type|NotifyAccess|WatchdogSec|User|Group|SupplementaryGroups|DynamicUser|UMask|AmbientCapabilities|CapabilityBoundingSet|NoNewPrivileges|` +
 		`LockPersonality|ProcSubset|RemoveIPC|EnvironmentFile|LoadCredential|LoadCredentialEncrypted|StandardOutput|StandardError)$`)
@@ -90,14 +92,15 @@ func (f *Filter) unit(text string) string {
 	return out.String()
 }
 
-// UnitState is what systemd knows of the daemon's process.
+// UnitState returns systemd's status of the daemon's process.
 func UnitState(ctx context.Context) (string, error) {
 	return Run(ctx, "systemctl", "show", Unit, "--no-pager",
-		"--property=LoadState,UnitFileState,NeedDaemonReload,ActiveState,SubState,Result,StatusText,NRestarts,ExecMainStartTimestamp,ExecMainCode,ExecMainStatus,MemoryCurrent,TasksCurrent")
+		"--property=LoadState,UnitFileState,NeedDaemonReload,ActiveState,SubState,Result,StatusText,NRestarts,"+
+			"ExecMainStartTimestamp,ExecMainCode,ExecMainStatus,MemoryCurrent,TasksCurrent")
 }
 
-// Journal returns the last entries of the unit. Modules write to syslog directly, so without moduleOutput it has only what the daemon
-// has printed, and what systemd says about it.
+// Journal returns the last entries of the unit. Modules write to syslog directly, so without moduleOutput it returns only the
+// daemon's own output and systemd's messages about it.
 func Journal(ctx context.Context, moduleOutput bool) (string, error) {
 	match := []string{"_SYSTEMD_UNIT=" + Unit, "_TRANSPORT=stdout", "SYSLOG_IDENTIFIER=keyferry", "+", "_PID=1", "UNIT=" + Unit}
 	if moduleOutput {

@@ -1,4 +1,4 @@
-// Package systemd finds out under which account, and in which systemd unit, the daemon of a configuration runs.
+// Package systemd determines the account and the systemd unit in which the daemon of a configuration runs.
 package systemd
 
 import (
@@ -16,13 +16,13 @@ import (
 // packagedUser is the user that the package creates.
 const packagedUser = "keyferry"
 
-// An Account is what the daemon runs as.
+// An Account is the user and groups that the daemon runs as.
 type Account struct {
 	User     string
 	UID, GID uint32
 	Groups   []uint32 // supplementary
 	Home     string
-	Why      string // this is taken to be the daemon's account
+	Why      string // the reason why this is taken to be the daemon's account
 	Unit     *Unit  // nil if systemd does not start this daemon
 }
 
@@ -95,7 +95,7 @@ func GroupName(gid uint32) string {
 	return id
 }
 
-// Environment is what the daemon would start with: that of the unit, or else the caller's with the account's home.
+// Environment returns the daemon's environment: that of the unit, or else the caller's with the account's home.
 func (a Account) Environment() []string {
 	own := []string{"HOME=" + a.Home, "USER=" + a.User, "LOGNAME=" + a.User}
 	if a.Unit == nil {
@@ -104,7 +104,7 @@ func (a Account) Environment() []string {
 	return slices.Concat([]string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, own, a.Unit.Env)
 }
 
-// Credentials start a process as the account, without the terminal of the caller. Only root can use them.
+// Credentials returns the attributes that start a process as the account, without the caller's terminal. They require root.
 func (a Account) Credentials() *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{Setsid: true, Credential: &syscall.Credential{Uid: a.UID, Gid: a.GID, Groups: a.Groups}}
 	if a.Unit != nil {

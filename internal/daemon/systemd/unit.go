@@ -18,7 +18,7 @@ import (
 // UnitName is the unit that the package installs.
 const UnitName = "keyferry.service"
 
-// A Unit has the settings of the systemd unit that decide what the daemon can do, with those of its drop-ins.
+// A Unit holds the settings of the systemd unit and its drop-ins that determine what the daemon can do.
 type Unit struct {
 	User, Group  string
 	Groups       []string

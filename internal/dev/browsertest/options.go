@@ -14,7 +14,7 @@ var unused = []string{
 	"BackForwardCache", "RenderDocument", "SpareRendererForSitePerProcess", // a new frame or process for each page
 }
 
-// Options starts the Chromium at a path without a window, with its profile in a directory.
+// Options returns the options that start the Chromium at path headless, with its profile in the given directory.
 func Options(path, profile string, more ...chromedp.ExecAllocatorOption) []chromedp.ExecAllocatorOption {
 	return slices.Concat(chromedp.DefaultExecAllocatorOptions[:], []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(path), chromedp.UserDataDir(profile), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.ModifyCmdFunc(KeepPriority),

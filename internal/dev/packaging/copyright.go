@@ -54,8 +54,8 @@ func (r release) addCopyright() error {
 	return r.root.write(r.docs()+"/copyright", text)
 }
 
-// moduleLicenses returns the paths of license files by their titles. It looks from each linked package up to its module, since
-// some packages have a license of their own.
+// moduleLicenses returns the paths of license files by their titles. It searches from each linked package up to its module,
+// since some packages have their own license.
 func (r release) moduleLicenses() (map[string]string, error) {
 	cmd := goCommand("list", "-deps", "-buildvcs=false", "-json=Dir,Module", "./cmd/"+r.name)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED="+r.cgo)

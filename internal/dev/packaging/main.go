@@ -61,7 +61,7 @@ var (
 func (p product) program() string { return "usr/bin/" + p.name }
 func (p product) docs() string    { return "usr/share/doc/" + p.name }
 
-// A release is what one package is built from.
+// A release holds the inputs for building one package.
 type release struct {
 	product
 	version string    // as "keyferry --version" prints it
@@ -84,7 +84,8 @@ func (p product) build(version, dist string) (string, error) {
 	if r.time, err = sourceTime(); err != nil {
 		return "", err
 	}
-	common := []func(release) error{release.addProgram, release.addCompletion, release.addManPages, release.addSystemFiles, release.addCopyright, release.addChangelog}
+	common := []func(release) error{release.addProgram, release.addCompletion, release.addManPages, release.addSystemFiles,
+		release.addCopyright, release.addChangelog}
 	for _, add := range append(common, p.parts...) {
 		if err := add(r); err != nil {
 			return "", err
@@ -135,7 +136,7 @@ func (r release) archive(work string) (string, error) {
 	return made[0], nil
 }
 
-// publish leaves no other version in dist, so that "apt install ./keyferry_*.deb" names one.
+// publish copies a package to dist and removes other versions, so that "apt install ./keyferry_*.deb" matches one file.
 func (p product) publish(made, dist string) (string, error) {
 	content, err := os.ReadFile(made)
 	if err != nil {
@@ -163,7 +164,7 @@ func goCommand(args ...string) *exec.Cmd {
 	return exec.Command(cmp.Or(os.Getenv("GO"), "go"), args...)
 }
 
-// output runs a program and returns what it printed. Its complaints are passed on.
+// output runs a program and returns its standard output. Its standard error is passed through.
 func output(cmd *exec.Cmd) (string, error) {
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()

@@ -29,7 +29,7 @@ func (r release) addManual() error {
 	}
 	for i := 0; i < len(queue); i++ {
 		content, err := os.ReadFile(queue[i])
-		if errors.Is(err, fs.ErrNotExist) { // the tests fail for it
+		if errors.Is(err, fs.ErrNotExist) { // the tests report this as a failure
 			fmt.Fprintln(os.Stderr, "packaging: warning: the manual links to the missing file", queue[i])
 			continue
 		} else if err != nil {
@@ -51,7 +51,7 @@ func (r release) addManual() error {
 	return nil
 }
 
-// installed is where a file of the repository is in the package.
+// installed returns the path in the package of a file of the repository.
 func installed(source string) string { return path.Join(docDir, strings.TrimPrefix(source, "docs/")) }
 
 // relink makes the links of a document work in the package, and returns the files that they need. A link to source code

@@ -12,7 +12,7 @@ import (
 
 var moduleVersion = regexp.MustCompile(`^v(\d+\.\d+\.\d+)(?:-([0-9A-Za-z.-]+))?(\+dirty)?$`)
 
-// debianVersion turns the version of a Go module into one that dpkg sorts in the same order. What precedes a release follows a
+// debianVersion converts the version of a Go module to one that dpkg sorts in the same order. A pre-release follows a
 // tilde: v1.2.1-0.20261226091011-68a46f8b1234 becomes 1.2.1~0.20261226091011.68a46f8b1234.
 func debianVersion(version string) (string, error) {
 	if version == "devel" {
@@ -29,7 +29,7 @@ func debianVersion(version string) (string, error) {
 	return number + dirty, nil
 }
 
-// sourceTime is SOURCE_DATE_EPOCH, or else the time of the commit.
+// sourceTime returns SOURCE_DATE_EPOCH, or else the time of the commit.
 func sourceTime() (time.Time, error) {
 	epoch := os.Getenv("SOURCE_DATE_EPOCH")
 	if epoch == "" {

@@ -30,7 +30,7 @@ type apdu struct {
 	expected                   int // bytes of the response
 }
 
-// chained in the class says that the next command continues the data.
+// chained is the bit of the class byte that means that the next command continues the data.
 const chained = 0x10
 
 // parseAPDU reads the short and the extended form.
@@ -82,7 +82,7 @@ func tlv(tag uint16, parts ...[]byte) []byte {
 	return append(head, value...)
 }
 
-// fields decodes values with tags of one byte, as far as they are whole. An empty value is not nil.
+// fields decodes values with one-byte tags, up to the first truncated one. An empty value is not nil.
 func fields(b []byte) map[byte][]byte {
 	found := map[byte][]byte{}
 	for len(b) >= 2 {

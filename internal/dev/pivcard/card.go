@@ -16,16 +16,16 @@ import (
 const (
 	DefaultPIN    = "123456"
 	DefaultPUK    = "12345678"
-	ManagementKey = "010203040506070801020304050607080102030405060708" // in hexadecimal, which is how ykcs11 takes it as the SO PIN
+	ManagementKey = "010203040506070801020304050607080102030405060708" // in hexadecimal, as ykcs11 takes it for the SO PIN
 )
 
-// MaxTries is how many wrong codes in a row lock the PIN or the PUK.
+// MaxTries is the number of consecutive wrong codes that lock the PIN or the PUK.
 const MaxTries = 3
 
 // A Firmware is a version of a YubiKey.
 type Firmware [3]byte
 
-// The versions that differ in what they can do.
+// The versions whose features differ.
 var (
 	Firmware54 = Firmware{5, 4, 3} // P-256, P-384, RSA-1024 and RSA-2048
 	Firmware57 = Firmware{5, 7, 1} // also RSA-3072, RSA-4096 and Ed25519, and deletes keys
@@ -45,7 +45,7 @@ const (
 // A Card keeps its keys and tries when it is removed. Its methods may be called while it is in use.
 type Card struct {
 	mu         sync.Mutex
-	other      bool // it has no application that anybody knows
+	other      bool // it has no known application
 	firmware   Firmware
 	serial     []byte
 	pin, puk   code
@@ -61,7 +61,7 @@ type Card struct {
 	typed    []string // at the PIN pad
 }
 
-// A session is what a card forgets without power.
+// A session is the state that a card loses without power.
 type session struct {
 	elsewhere    bool // another application is selected
 	verified     bool
@@ -72,7 +72,7 @@ type session struct {
 	unsent       []byte // of a long response
 }
 
-// NewYubiKey returns a card as it leaves the factory: with the default codes and without keys.
+// NewYubiKey returns a card in its factory state: with the default codes and without keys.
 func NewYubiKey(t testing.TB, firmware Firmware) *Card {
 	t.Helper()
 	c := &Card{firmware: firmware, serial: random(4), pin: newCode(DefaultPIN), puk: newCode(DefaultPUK), management: unhex(ManagementKey),
@@ -101,7 +101,7 @@ func NewCard(t testing.TB, curve elliptic.Curve, pin string) *Card {
 	}
 	c.pin, c.keys[KeyManagement] = newCode(pin), k
 	c.storeCertificate(t, KeyManagement.object(), "Emulated card", private.Public(), x509.KeyUsageKeyAgreement)
-	// A FASC-N that begins with 9999 has OpenSC take the serial number from the GUID.
+	// If the FASC-N begins with 9999, OpenSC takes the serial number from the GUID.
 	fascn := unhex("d4e739da739ced39ce739d836858210842108421c84210c3eb")
 	c.objects[holderObject] = tlv(0x53, tlv(0x30, fascn), tlv(0x34, random(16)), tlv(0x35, []byte("20991231")), tlv(0x3e), tlv(0xfe))
 	return c
@@ -122,19 +122,19 @@ func (c *Card) storeCertificate(t testing.TB, object int, name string, public cr
 	c.objects[object] = tlv(0x53, tlv(0x70, der), tlv(0x71, []byte{0}), tlv(0xfe))
 }
 
-// locked reads something of the card.
+// locked calls f with the card's lock held.
 func locked[T any](c *Card, f func() T) T {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return f()
 }
 
-// Point is the public key of a card from NewCard, uncompressed.
+// Point returns the uncompressed public key of a card from NewCard.
 func (c *Card) Point() []byte {
 	return locked(c, func() []byte { return c.keys[KeyManagement].point() })
 }
 
-// PublicKey is nil for a slot without a key.
+// PublicKey returns nil for a slot without a key.
 func (c *Card) PublicKey(s Slot) crypto.PublicKey {
 	return locked(c, func() crypto.PublicKey {
 		if k := c.keys[s]; k != nil {
@@ -144,33 +144,33 @@ func (c *Card) PublicKey(s Slot) crypto.PublicKey {
 	})
 }
 
-// Certificate is the DER that is stored for a slot, or nil.
+// Certificate returns the DER that is stored for a slot, or nil.
 func (c *Card) Certificate(s Slot) []byte {
 	return locked(c, func() []byte { return fields(fields(c.objects[s.object()])[0x53])[0x70] })
 }
 
-// PIN is the current PIN.
+// PIN returns the current PIN.
 func (c *Card) PIN() string {
 	return locked(c, func() string { return string(bytes.TrimRight(c.pin.value, padding)) })
 }
 
-// Tries is how many tries of the PIN are left.
+// Tries returns the remaining tries of the PIN.
 func (c *Card) Tries() int { return locked(c, func() int { return c.pin.tries }) }
 
-// SetTries has the effect of wrong PINs elsewhere, or of unblocking.
+// SetTries simulates wrong PINs entered elsewhere, or unblocking.
 func (c *Card) SetTries(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pin.tries = n
 }
 
-// PINsSeen counts the commands that brought a PIN to compare, right or wrong. Keyferry sends two to change one.
+// PINsSeen counts the commands that carried a PIN to compare, right or wrong. Keyferry sends two to change a PIN.
 func (c *Card) PINsSeen() int { return locked(c, func() int { return c.pinsSeen }) }
 
 // Open reports whether the card would use its keys now without being given the PIN.
 func (c *Card) Open() bool { return locked(c, func() bool { return c.verified }) }
 
-// Type has the holder enter these PINs, one each time that a PIN pad asks. Without one, the pad times out.
+// Type queues the PINs that the holder enters, one for each prompt of a PIN pad. If none is left, the pad times out.
 func (c *Card) Type(pins ...string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// What commands call the codes.
+// Key references that identify the codes in commands.
 const (
 	pinReference        = 0x80
 	pukReference        = 0x81
@@ -64,7 +64,7 @@ func (c *Card) verify(a apdu) status {
 	return s
 }
 
-// change replaces a code for who knows it, and the PIN for who knows the PUK.
+// change replaces a code given its current value, or the PIN given the PUK.
 func (c *Card) change(a apdu) status {
 	known, changed := &c.pin, &c.pin
 	switch {
@@ -128,10 +128,10 @@ func (c *Card) setManagementKey(a apdu) status {
 	return ok
 }
 
-// padClass marks what testdata/pad.c sends in place of a command that needs the PIN.
+// padClass marks the command that testdata/pad.c sends in place of one that needs the PIN.
 const padClass = 0xff
 
-// fromPad completes such a command with what the holder types.
+// fromPad completes such a command with the PIN that the holder types.
 func (c *Card) fromPad(a apdu) (_ apdu, typed bool) {
 	if len(c.typed) == 0 {
 		return a, false

@@ -44,7 +44,7 @@ var (
 	managementAID = unhex("a000000527471117") // which ykcs11 selects to end a login
 )
 
-// transmit takes one command. The response counts only if there is no action.
+// transmit processes one command. The response is valid only if there is no action.
 func (c *Card) transmit(command []byte) ([]byte, Action) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +78,7 @@ func (c *Card) transmit(command []byte) ([]byte, Action) {
 	return response(data[:n], s), action
 }
 
-// reset is the loss of power.
+// reset simulates a loss of power.
 func (c *Card) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,6 +1,6 @@
 package pivcard
 
-// A Command is a kind of what a card is asked.
+// A Command is a kind of request to a card.
 type Command string
 
 // The commands that tests can count and disturb.
@@ -16,7 +16,7 @@ const (
 	WriteObject Command = "write an object"
 )
 
-// An Action is what goes wrong.
+// An Action is the effect of a Fault.
 type Action int
 
 // The actions.
@@ -29,11 +29,11 @@ const (
 // A Fault happens once.
 type Fault struct {
 	At   Command
-	Skip int // this many of them pass first
+	Skip int // the number of matching commands that pass first
 	Do   Action
 }
 
-// Fail replaces the fault that is waiting. The zero Fault never happens.
+// Fail replaces the pending fault. The zero Fault never happens.
 func (c *Card) Fail(f Fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -32,7 +32,7 @@ var (
 	curves  = map[byte]elliptic.Curve{p256: elliptic.P256(), p384: elliptic.P384()}
 )
 
-// When a key needs the PIN, and a touch.
+// Policies for when a key needs the PIN or a touch.
 const (
 	tagPINPolicy = 0xaa
 	pinNever     = 1
@@ -48,7 +48,7 @@ type key struct {
 	imported  bool
 }
 
-// object is the tag of the slot's certificate, or 0 if there is no such slot.
+// object returns the tag of the slot's certificate, or 0 if there is no such slot.
 func (s Slot) object() int {
 	if s >= 0x82 && s <= 0x95 {
 		return 0x5fc10d + int(s-0x82)
@@ -135,7 +135,7 @@ func rsaFromPrimes(p, q *big.Int) (*rsa.PrivateKey, error) {
 	return k, k.Validate()
 }
 
-// deleteKey is the move of a key to the slot 0xff. Other moves are not emulated.
+// deleteKey handles the move of a key to slot 0xff, which deletes it. Other moves are not emulated.
 func (c *Card) deleteKey(a apdu) status {
 	switch {
 	case c.firmware != Firmware57 || a.p1 != 0xff:
@@ -147,7 +147,7 @@ func (c *Card) deleteKey(a apdu) status {
 	return ok
 }
 
-// point is nil for RSA.
+// point returns nil for RSA.
 func (k *key) point() (point []byte) {
 	switch public := k.private.Public().(type) {
 	case *ecdsa.PublicKey:
@@ -212,7 +212,8 @@ func (c *Card) metadata(a apdu) ([]byte, status) {
 	item := func(tag uint16, value ...byte) []byte { return tlv(tag, value) }
 	bit := map[bool]byte{true: 1}
 	ofCode := func(c code, usual string) []byte {
-		return bytes.Join([][]byte{item(tagAlgorithm, 0xff), item(tagDefault, bit[bytes.Equal(c.value, padded(usual))]), item(tagTries, MaxTries, byte(c.tries))}, nil)
+		return bytes.Join([][]byte{item(tagAlgorithm, 0xff), item(tagDefault, bit[bytes.Equal(c.value, padded(usual))]),
+			item(tagTries, MaxTries, byte(c.tries))}, nil)
 	}
 	switch k := c.keys[Slot(a.p2)]; {
 	case a.p2 == pinReference:
@@ -220,9 +221,11 @@ func (c *Card) metadata(a apdu) ([]byte, status) {
 	case a.p2 == pukReference:
 		return ofCode(c.puk, DefaultPUK), ok
 	case a.p2 == managementReference:
-		return bytes.Join([][]byte{item(tagAlgorithm, tripleDES), item(tagPolicy, 0, touchNever), item(tagDefault, bit[bytes.Equal(c.management, unhex(ManagementKey))])}, nil), ok
+		return bytes.Join([][]byte{item(tagAlgorithm, tripleDES), item(tagPolicy, 0, touchNever),
+			item(tagDefault, bit[bytes.Equal(c.management, unhex(ManagementKey))])}, nil), ok
 	case k != nil:
-		return bytes.Join([][]byte{item(tagAlgorithm, k.algorithm), item(tagPolicy, k.policy, touchNever), item(tagOrigin, 1+bit[k.imported]), tlv(tagPublic, k.public())}, nil), ok
+		return bytes.Join([][]byte{item(tagAlgorithm, k.algorithm), item(tagPolicy, k.policy, touchNever),
+			item(tagOrigin, 1+bit[k.imported]), tlv(tagPublic, k.public())}, nil), ok
 	}
 	return nil, noReference
 }

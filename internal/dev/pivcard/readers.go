@@ -29,7 +29,7 @@ const (
 	patience  = time.Minute
 )
 
-// ReaderName is what pcscd calls reader 0 or 1.
+// ReaderName returns pcscd's name for reader 0 or 1.
 func ReaderName(reader int) string { return fmt.Sprintf("%s 00 %02d", model, reader) }
 
 // OpenSC finds OpenSC's PKCS#11 module.
@@ -91,7 +91,8 @@ func start(t testing.TB, pads bool) *Readers {
 		driver = buildPad(t, dir)
 	}
 	must(t, os.Mkdir(dir+"/readers", 0o700))
-	must(t, os.WriteFile(dir+"/readers/vpcd", fmt.Appendf([]byte(`FRIENDLYNAME "`+model+`"`), "\nDEVICENAME /dev/null:%#[1]x\nCHANNELID %#[1]x\nLIBPATH %s\n", firstPort, driver), 0o600))
+	config := fmt.Appendf([]byte(`FRIENDLYNAME "`+model+`"`), "\nDEVICENAME /dev/null:%#[1]x\nCHANNELID %#[1]x\nLIBPATH %s\n", firstPort, driver)
+	must(t, os.WriteFile(dir+"/readers/vpcd", config, 0o600))
 	socket := dir + "/pcscd.comm"
 	r := &Readers{Env: map[string]string{"PCSCLITE_CSOCK_NAME": socket}, ended: make(chan struct{})}
 	r.startHost(t, append([]string{hostCommand, dir}, pcscd...))
@@ -123,7 +124,7 @@ func (r *Readers) startHost(t testing.TB, args []string) {
 	t.Cleanup(r.Stop)
 }
 
-// serves reports whether pcscd takes a client and lets it go, which it does only once its readers are ready.
+// serves reports whether pcscd accepts and then closes a connection, which it does only once its readers are ready.
 func serves(socket string) bool {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket})
 	if err != nil {
@@ -144,12 +145,12 @@ func (r *Readers) Stop() {
 	r.pull(1)
 }
 
-// Config is how the card worker reaches these readers through OpenSC.
+// Config returns the card worker's configuration for these readers, through OpenSC.
 func (r *Readers) Config(t testing.TB) cardworker.Config {
 	return cardworker.Config{Module: OpenSC(t), Env: r.Env}
 }
 
-// Environ is the environment for a program that uses these readers.
+// Environ returns the environment for a program that uses these readers.
 func (r *Readers) Environ() []string { return environ(r.Env) }
 
 func environ(env map[string]string) []string {
@@ -243,7 +244,7 @@ func (r *Readers) await(t testing.TB, what string, done func() bool) {
 	t.Fatalf("waiting in vain until %s:\n%s", what, &r.log)
 }
 
-// What pcscd logs before the name of a reader.
+// Texts that pcscd logs before the name of a reader.
 const (
 	inserted = "Card inserted into "
 	removed  = "Card Removed From "
@@ -276,7 +277,8 @@ var padSource string
 func buildPad(t testing.TB, dir string) string {
 	t.Helper()
 	must(t, os.Symlink(vpcd, dir+"/libifdvpcd.so.0")) // its soname, which Debian does not install
-	cmd := exec.Command(hsmtest.Tool(t, "gcc"), "-shared", "-fPIC", "-Wall", "-Wextra", "-Werror", "-o", dir+"/pad.so", "-x", "c", "-", "-x", "none", vpcd, "-Wl,-rpath,$ORIGIN")
+	cmd := exec.Command(hsmtest.Tool(t, "gcc"), "-shared", "-fPIC", "-Wall", "-Wextra", "-Werror", "-o", dir+"/pad.so",
+		"-x", "c", "-", "-x", "none", vpcd, "-Wl,-rpath,$ORIGIN")
 	cmd.Stdin = strings.NewReader(padSource)
 	run(t, cmd)
 	return pcscdDir + "/pad.so"

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cards/cardworker"
 )
 
-// Software is a SoftHSM whose tokens stand for inserted cards.
+// Software is a SoftHSM whose tokens represent inserted cards.
 type Software struct {
 	Module string
 	Env    map[string]string
@@ -22,11 +22,11 @@ type Software struct {
 type SoftwareCard struct {
 	Point []byte
 
-	path string // where its directory is now
-	home string // where that is outside readers
+	path string // the current path of its directory
+	home string // the path while it is not inserted
 }
 
-// NewSoftware has no card inserted.
+// NewSoftware returns a Software without cards.
 func NewSoftware(t testing.TB) *Software {
 	t.Helper()
 	dir := t.TempDir()
@@ -34,10 +34,10 @@ func NewSoftware(t testing.TB) *Software {
 	return &Software{cfg.Path, cfg.Env, dir + "/tokens"}
 }
 
-// Config is how the card worker reaches the inserted cards.
+// Config returns the card worker's configuration for the inserted cards.
 func (s *Software) Config() cardworker.Config { return cardworker.Config{Module: s.Module, Env: s.Env} }
 
-// Environ is the environment for a program that uses the inserted cards.
+// Environ returns the environment for a program that uses the inserted cards.
 func (s *Software) Environ() []string { return environ(s.Env) }
 
 // NewSoftwareCard creates a card that is not inserted.
@@ -46,7 +46,8 @@ func NewSoftwareCard(t testing.TB, label, pin string) *SoftwareCard {
 	s := NewSoftware(t)
 	for _, cmd := range []*exec.Cmd{
 		exec.Command(hsmtest.Tool(t, "softhsm2-util"), "--module", s.Module, "--init-token", "--free", "--label", label, "--so-pin", DefaultPUK, "--pin", pin),
-		exec.Command(hsmtest.Tool(t, "pkcs11-tool"), "--module", s.Module, "--token-label", label, "--pin", pin, "--keypairgen", "--key-type", "EC:prime256v1", "--usage-derive", "--id", "01"),
+		exec.Command(hsmtest.Tool(t, "pkcs11-tool"), "--module", s.Module, "--token-label", label, "--pin", pin,
+			"--keypairgen", "--key-type", "EC:prime256v1", "--usage-derive", "--id", "01"),
 	} {
 		cmd.Env = s.Environ()
 		run(t, cmd)

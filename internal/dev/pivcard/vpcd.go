@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An insertion is a card's connection to vpcd. Each message has two bytes of length before it. One of a single byte asks for the
-// ATR, or switches the power.
+// An insertion is a card's connection to vpcd. Each message has a two-byte length prefix. A one-byte message asks for the ATR,
+// or switches the power.
 type insertion struct {
 	conn *net.TCPConn
 	done chan struct{}
@@ -19,7 +19,7 @@ const askATR = 4
 
 func insert(c *Card, conn *net.TCPConn) *insertion {
 	in := &insertion{conn, make(chan struct{})}
-	conn.SetLinger(0) // vpcd takes an orderly end for an empty response
+	conn.SetLinger(0) // vpcd mistakes an orderly close for an empty response
 	go func() {
 		defer close(in.done)
 		defer conn.Close()

@@ -1,5 +1,5 @@
-// Package statetest makes replicated states for tests and benchmarks, of sizes that real nodes on one machine cannot reach. A change
-// makes a new state that shares what has not changed, as a command does.
+// Package statetest builds replicated states for tests and benchmarks, of sizes that real nodes on one machine cannot reach. Like a
+// command, a change returns a new state that shares the unchanged parts.
 package statetest
 
 import (
@@ -64,7 +64,8 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 		}
 		s.Slots[slot.Label], s.Keys[slot.Label] = slot, map[string]cluster.Inventory{}
 		for _, name := range names {
-			slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: name, Mode: cluster.Generated, State: cluster.Active, Since: since, Receiver: "statement"}
+			slot.Seats[name] = cluster.Seat{Node: name, Module: "softhsm", Serial: name, Mode: cluster.Generated,
+				State: cluster.Active, Since: since, Receiver: "statement"}
 			s.Keys[slot.Label][name] = cluster.Inventory{Keys: With(held, nil), Reported: since}
 		}
 		marks := catalog.KeysOf(slices.Collect(maps.Keys(held)), held)
@@ -75,7 +76,8 @@ func New(nodes, slots, keys int, since time.Time) *cluster.State {
 	s.Backup.Runs = map[string][]cluster.BackupRun{}
 	opens, guards := catalog.Opens(s), catalog.Guards(s)
 	for _, name := range names {
-		s.Backup.Runs[name] = []cluster.BackupRun{{Target: "nas", Time: since, Good: since, File: name + ".tar", Opens: opens, Guards: guards, Codes: catalog.Codes(s, name)}}
+		s.Backup.Runs[name] = []cluster.BackupRun{{Target: "nas", Time: since, Good: since, File: name + ".tar",
+			Opens: opens, Guards: guards, Codes: catalog.Codes(s, name)}}
 	}
 	return s
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Nobody is the user and group of such a test.
+// Nobody is the user and group ID that AsNobody uses.
 const Nobody = 65534
 
 const marker = "KEYFERRY_TEST_AS_NOBODY"
@@ -24,7 +24,7 @@ func AsNobody(t *testing.T, capabilities ...uintptr) bool {
 	if os.Getuid() != 0 {
 		t.Skip("only root can start a process as another user")
 	}
-	// Nobody cannot reach the test program by its path.
+	// That user cannot reach the test program by its path.
 	cmd := exec.Command("/proc/self/exe", "-test.v", "-test.run", "^"+regexp.QuoteMeta(t.Name())+"$")
 	cmd.Dir = "/"
 	cmd.Env = append(os.Environ(), marker+"=1", "TMPDIR=/tmp")

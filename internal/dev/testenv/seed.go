@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Seed returns the seed of a test and logs it. It is fixed, so that a change fails only for what it has changed. Long runs
+// Seed returns the seed of a test and logs it. It is fixed, so that a failure is caused by the change under test. Long runs
 // (KEYFERRY_SOAK, KEYFERRY_HISTORIES) get a random one. KEYFERRY_SEED overrides both.
 func Seed(t testing.TB) uint64 {
 	t.Helper()
