@@ -193,7 +193,7 @@ func (y *engine) bring(ctx context.Context, p cluster.Package) error {
 	if err != nil {
 		return err
 	}
-	if h := s.Header; h.ID != p.ID || h.Source != p.Source || h.Slot != p.Slot { // importing it would answer the other package, and this one would be retried forever
+	if h := s.Header; h.ID != p.ID || h.Source != p.Source || h.Slot != p.Slot { // an import would answer the other package, forever
 		return acts.Refuse("the file that node %s has recorded for it is package %s of node %s for slot %q", p.Source, h.ID, h.Source, h.Slot)
 	}
 	job, err := y.imports.Import(ctx, y.h.Self(), s.SHA256)

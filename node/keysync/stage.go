@@ -24,7 +24,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Files are the package files that this node keeps, and those that it has refused.
+// Files stores the package files of this node and audits those that it refuses.
 type Files struct {
 	h        *acts.Host
 	around   Around

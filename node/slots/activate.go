@@ -16,12 +16,12 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// Activate opens a slot of this node with a code that somebody enters now. It works without a quorum.
+// Activate opens a slot of this node with a code that a user has just entered. It works without a quorum.
 func (s *opener) Activate(ctx context.Context, actor cluster.Actor, label string, code []byte) error {
 	return s.ActivateSince(ctx, actor, label, code, tokens.JustNow())
 }
 
-// ActivateSince is Activate with a code that was entered at a time, for many slots perhaps.
+// ActivateSince is Activate for a code that was entered earlier, possibly for many slots.
 func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label string, code []byte, entered time.Time) error {
 	defer clear(code)
 	t, unlock, err := s.lock(label)
@@ -44,7 +44,8 @@ func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label s
 	if len(code) == 0 {
 		return acts.Refuse("enter the authentication code of slot %q", label)
 	}
-	return s.h.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	return s.h.Acts.DoLocally(ctx, act, func() error {
 		if err := s.login(ctx, t, code, actor.String(), entered); err != nil {
 			return err
 		}
@@ -52,9 +53,8 @@ func (s *opener) ActivateSince(ctx context.Context, actor cluster.Actor, label s
 	})
 }
 
-// settleTyped records that a code which somebody entered is the token's: what was under way when the node
-// stopped has come to that, or to nothing. Where custodians are to take over, they find the code at hand for
-// an hour.
+// settleTyped records that the token accepted an entered code, which resolves any change that a restart interrupted. If custodians
+// are to take over, it keeps the code in memory for an hour.
 func (s *opener) settleTyped(t *seat, code []byte) error {
 	rec := s.recordOf(t)
 	if rec.keeps() {
@@ -73,11 +73,10 @@ func (s *opener) settleTyped(t *seat, code []byte) error {
 	if !rec.Refused && rec.Pending == nil {
 		return nil
 	}
-	return s.update(t, func() { t.rec.Refused, t.rec.Pending = false, nil }) // of a switch to generated mode that came to nothing
+	return s.update(t, func() { t.rec.Refused, t.rec.Pending = false, nil }) // left by a failed switch to generated mode
 }
 
-// Deactivate closes a manual slot until somebody enters its code again. Sessions of applications are
-// their own and go on.
+// Deactivate closes a manual slot until its code is entered again. Applications keep their own sessions.
 func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label string) error {
 	t, unlock, err := s.lock(label)
 	if err != nil {
@@ -95,7 +94,8 @@ func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label stri
 	if err != nil {
 		return err
 	}
-	return s.h.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	return s.h.Acts.DoLocally(ctx, act, func() error {
 		err := mod.Token(rec.Serial).Logout(ctx)
 		if err := s.update(t, func() { t.rec.ClosedBy = actor.String() }); err != nil {
 			s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
@@ -105,8 +105,8 @@ func (s *opener) Deactivate(ctx context.Context, actor cluster.Actor, label stri
 	})
 }
 
-// login opens a token with a code, once, and makes it ready to receive packages. entered is when people
-// entered the code, zero where nobody did. The caller holds t.changing.
+// login tries a code once and prepares the token to receive packages. entered is the time at which a user entered the code, or zero.
+// The caller holds t.changing.
 func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, entered time.Time) error {
 	rec := s.recordOf(t)
 	mod, err := s.around.Module(rec.Module)
@@ -117,7 +117,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 	if err := token.LoginSince(ctx, code, entered); err != nil {
 		err = codeError(rec.Slot, err)
 		reason := acts.Line(err.Error())
-		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // which is still why
+		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // that change is still the cause
 			reason = waitingReason(rec)
 		}
 		s.set(t, cluster.Down, reason, false, "")
@@ -150,14 +150,14 @@ func (s *table) set(t *seat, state cluster.SeatState, reason string, open bool, 
 	}
 	t.state, t.reason, t.open, t.by = state, reason, open, by
 	s.mu.Unlock()
-	if still { // else a token that stays away would be tried again at once, for ever
+	if still { // else a missing token would be retried in a busy loop
 		return
 	}
 	s.Nudge()
 	s.around.Changed()
 }
 
-// ModuleChanged follows what happens to a module. The module calls it, so it must not call back.
+// ModuleChanged updates the slots of a module after an event. The module calls it, so it must not call back.
 func (s *opener) ModuleChanged(module string, e hsm.Event) {
 	var refused []seatRecord
 	s.mu.Lock()
@@ -183,7 +183,7 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 			}
 		case !e.Up:
 			t.state, t.reason = cluster.Broken, acts.Line(fmt.Sprintf("module %s is not running: %v", module, e.Err))
-		case t.open && t.rec.Refused: // it was open from before; the code is not tried again
+		case t.open && t.rec.Refused: // it was opened earlier; the code is not tried again
 			t.state, t.reason, t.open = cluster.Down, refusedReason, false
 		case t.open:
 			t.state, t.reason = cluster.Active, ""
@@ -192,7 +192,7 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 		default:
 			t.state, t.reason = cluster.Down, waitingReason(t.rec)
 		}
-		if t.state != was { // and not when the module was started anew for another slot
+		if t.state != was { // not if the module only restarted for another slot
 			t.since = time.Now()
 		}
 	}
@@ -206,11 +206,10 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 	s.around.Changed()
 }
 
-// reportAtOnce bounds the reports that go to the cluster at the same time.
+// reportAtOnce bounds concurrent reports to the cluster.
 const reportAtOnce = 8
 
-// Follow opens generated slots, finishes interrupted changes of codes, and tells the cluster the state
-// of every slot of this node.
+// Follow opens generated slots, finishes interrupted code changes, and reports the state of each slot, until ctx is done.
 func (s *Slots) Follow(ctx context.Context) {
 	for {
 		s.finishMaking(ctx)
@@ -222,10 +221,10 @@ func (s *Slots) Follow(ctx context.Context) {
 		}
 		s.mu.Unlock()
 		var work sync.WaitGroup
-		turn := make(chan struct{}, reportAtOnce) // reports that come together are committed together
+		turn := make(chan struct{}, reportAtOnce) // concurrent reports are committed together
 		for _, t := range seats {
 			if !t.changing.TryLock() {
-				continue // whoever is changing it reports at the end, or nudges this loop
+				continue // the holder reports at the end, or nudges this loop
 			}
 			if !s.has(t) {
 				t.changing.Unlock()
@@ -236,7 +235,7 @@ func (s *Slots) Follow(ctx context.Context) {
 			s.attest(ctx, t)
 			t.changing.Unlock()
 			if s.h.Member() != nil {
-				continue // the cluster takes no word of it
+				continue // the cluster accepts no reports from this node
 			}
 			work.Go(func() {
 				turn <- struct{}{}
@@ -254,8 +253,8 @@ func (s *Slots) Follow(ctx context.Context) {
 	}
 }
 
-// finishMaking finds the tokens that were being made when the node stopped, or the device failed. A generated code was stored
-// before, so it is known whether a token took it; of a manual one people know it.
+// finishMaking looks for the tokens that were being created when the node stopped or the device failed. Their codes are known: a
+// generated one was stored first, and users have a manual one.
 func (s *Slots) finishMaking(ctx context.Context) {
 	s.mu.Lock()
 	unfinished := slices.Clone(s.unfinished)
@@ -292,10 +291,10 @@ func (s *Slots) findMade(ctx context.Context, rec *seatRecord) (done bool, err e
 			return true, s.save(*rec)
 		}
 	}
-	return true, s.h.Store.Drop(store.Seats, rec.Slot) // it was never made
+	return true, s.h.Store.Drop(store.Seats, rec.Slot) // it was never created
 }
 
-// report tells the cluster what it does not know yet of a seat.
+// report sends the state of a seat to the cluster if it has changed.
 func (s *reporter) report(ctx context.Context, t *seat) {
 	t.reporting.Lock()
 	defer t.reporting.Unlock()
@@ -313,8 +312,11 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	switch {
 	case !rec.Told || !ok:
 		err = s.tell(ctx, t)
-	case known.State != state || known.Reason != reason || known.Next != rec.Next || rec.Receiver != "" && known.Receiver != rec.Receiver, known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy:
-		_, err = s.h.Cluster.Apply(ctx, &cluster.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next, CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy}, s.h.Self())
+	case known.State != state || known.Reason != reason || known.Next != rec.Next || rec.Receiver != "" && known.Receiver != rec.Receiver,
+		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy:
+		report := &cluster.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
+			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy}
+		_, err = s.h.Cluster.Apply(ctx, report, s.h.Self())
 	}
 	s.h.Overdue.Tried(acts.DueSlot, rec.Slot, err)
 	if err != nil {
@@ -322,7 +324,7 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 	}
 }
 
-// CloseAll closes the slots of a node that was removed. The module forgets their codes, also where it does not run.
+// CloseAll closes the slots of a node that was removed. The module forgets their codes, even if it is not running.
 func (s *opener) CloseAll(ctx context.Context) {
 	s.mu.Lock()
 	seats := slices.Collect(maps.Values(s.seats))

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Admit lets the token of a node take part in a slot that people guard elsewhere: from then on keys travel to it and from it.
+// Admit lets a node's token participate in a slot that is guarded on other nodes, so that keys are copied to and from it.
 func (s *Slots) Admit(ctx context.Context, actor cluster.Actor, label, node string) (cluster.Seat, error) {
 	c := &cluster.AdmitSeat{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial}
 	if c.Serial == "" {
@@ -21,20 +21,20 @@ func (s *Slots) Admit(ctx context.Context, actor cluster.Actor, label, node stri
 	return s.h.State().Slots[label].Seats[node], nil
 }
 
-// A Guest is a node whose token in a slot waits until somebody lets it take part.
+// A Guest is a node whose token waits to be admitted to a slot.
 type Guest struct {
 	Slot   string   `json:"slot"`
 	Node   string   `json:"node"`
 	Mode   string   `json:"mode"`
-	By     string   `json:"by"`     // who has created it there
-	Guards []string `json:"guards"` // nodes on which people have the code
+	By     string   `json:"by"`     // who created the token
+	Guards []string `json:"guards"` // nodes on which users have the code
 
-	Lost       cluster.Vacancy `json:"lost,omitzero"`        // the token whose place it is to take after a restore
+	Lost       cluster.Vacancy `json:"lost,omitzero"`        // the lost token that it replaces after a restore
 	Level      int             `json:"level,omitempty"`      // its own security level
 	Custodians bool            `json:"custodians,omitempty"` // it takes part once custodians have given it their code
 }
 
-// Guests are the nodes that wait to take part in a slot, in order.
+// Guests lists the nodes that wait to be admitted to a slot, by name.
 func Guests(s *cluster.State, label string) (list []Guest) {
 	slot := s.Slots[label]
 	for _, name := range slices.Sorted(maps.Keys(slot.Seats)) {

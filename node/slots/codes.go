@@ -12,62 +12,57 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A seatRecord is what the node keeps of its token in a slot. Codes of manual slots are never in it.
+// A seatRecord is the stored state of this node's token in a slot. It holds a manual code only in kept mode.
 type seatRecord struct {
 	Slot   string
 	Module string
-	Serial string // hsm.TokenInfo.Serial; empty while the token is being made
+	Serial string // hsm.TokenInfo.Serial; empty while the token is being created
 	Label  string // of the token; empty in older records, where it is that of the slot
 	Mode   string // cluster.Generated, cluster.Manual or cluster.Shared
-	Code   []byte // sealed; of generated mode, and of manual mode where the node keeps the code, too
-	// Pending is a code that the token may or may not have by now, sealed. It is stored before the token
-	// is asked to change its code, so that after a crash one try tells which of them is right.
+	Code   []byte // sealed; only in generated and kept mode
+	// Pending is a sealed code that the token may have. It is stored before the change, so one try resolves a crash.
 	Pending []byte
-	// Leaving is set while a generated code is being replaced by one that people chose.
+	// Leaving is set while a generated code is being replaced by a manual one.
 	Leaving bool
-	// Changing is set while people change the code of a manual slot. No code is stored then, so after a
-	// crash all that can be said is that one of the two is right.
+	// Changing is set while a manual code is being changed. Neither code is stored, so after a crash either may be right.
 	Changing bool
-	// Refused is set once the token has refused the stored code. It is not tried again, also not by the
-	// next process, unless a person orders it.
+	// Refused is set once the token has refused the stored code. Only a user can order another try, even after a restart.
 	Refused   bool
 	CodeSince time.Time // when Keyferry last set the code
 	Opened    time.Time // last activation
 	OpenedBy  string
-	ClosedBy  string    // who closed it on purpose; empty once it was opened again
-	Tried     time.Time // when the token last took the stored code
+	ClosedBy  string    // who deactivated it; cleared on activation
+	Tried     time.Time // when the token last accepted the stored code
 
-	ChangedOn string    // another node that sees the same token and has changed its code, until that is entered here
-	Heard     time.Time // when such a node last did so, as far as this one knew when it last opened the token
+	ChangedOn string    // a node that changed the code of the same token; cleared when the new code is entered here
+	Heard     time.Time // the last such change that this node knew of when it opened the token
 
 	By       cluster.Actor
 	From     []string `json:",omitempty"` // IDs of the slots that the token and its keys came from: see origins.go
-	Told     bool     // the cluster knows
-	Sync     string   // how keys travel in the slot, if it is made by this seat; until the cluster knows
+	Told     bool     // the cluster has recorded it
+	Sync     string   // synchronization mode, if this seat creates the slot; cleared once recorded
 	Receiver string   // signed statement of the keys that receive packages
 	cluster.Wrapping
 	MinCode int
 	MaxCode int
 
 	Generation int // of the shared code that the token has
-	// Next is the generation of a shared code that the token may or may not have by now. It is stored
-	// before the token is asked, like Pending; only custodians can tell.
+	// Next is the generation of a shared code that the token may have. It is stored first, like Pending; only custodians can resolve it.
 	Next int
 }
 
-// facts is what the cluster is told about the code.
 func (r *seatRecord) facts() cluster.CodeFacts {
 	return cluster.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.keeps()}
 }
 
-// facts are those that all nodes can read.
+// facts returns the code facts of rec that all nodes can read.
 func (s *reporter) facts(rec seatRecord) cluster.CodeFacts {
 	f := rec.facts()
 	s.h.State().Spare(&f)
 	return f
 }
 
-// set makes a sealed code the one that counts, or none where people keep it.
+// set makes sealed the current code. It is nil if the node stores none.
 func (r *seatRecord) set(mode string, sealed []byte) {
 	if r.Mode != mode {
 		r.Told = false
@@ -77,13 +72,13 @@ func (r *seatRecord) set(mode string, sealed []byte) {
 	r.CodeSince = time.Now().UTC().Round(0)
 }
 
-// share makes the shared code of a generation the one that counts.
+// share makes the shared code of a generation the current one.
 func (r *seatRecord) share(generation int) {
 	r.set(cluster.Shared, nil)
 	r.Generation, r.Told = generation, false
 }
 
-// know has the module tell the token from others with its serial number.
+// know registers the token with its module, to distinguish it from others with the same serial number.
 func (s *table) know(r seatRecord) {
 	if mod, err := s.around.Module(r.Module); err == nil {
 		mod.Know(r.Serial, cmp.Or(r.Label, r.Slot))
@@ -113,7 +108,7 @@ func (s *recordStore) save(r seatRecord) error {
 	return s.h.Store.Put(store.Seats, r.Slot, r)
 }
 
-// worded puts an error into words for people and keeps what it is.
+// worded replaces the message of an error and keeps it available to errors.Is.
 type worded struct {
 	text string
 	err  error
@@ -122,7 +117,7 @@ type worded struct {
 func (w worded) Error() string { return w.text }
 func (w worded) Unwrap() error { return w.err }
 
-// codeError says in words for people what a token answered to a code.
+// codeError explains to users why a token refused a code.
 func codeError(slot string, err error) error {
 	text := ""
 	switch {

@@ -10,11 +10,11 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// Kept is a mode of a slot on one node: people know the code of the token, and the node keeps it, too. So the slot opens after a
-// restart, and the code stays as it is. To the cluster it is manual mode with a mark, because people have the code.
+// Kept is the mode in which users know the code of a token and the node stores it too, so the slot opens after a restart and the
+// code never changes. The cluster records it as manual mode with a flag, because users have the code.
 const Kept = "kept"
 
-// ModeOf is the mode of a slot on a node, for people.
+// ModeOf returns the mode of a slot on a node as users see it.
 func ModeOf(mode string, f cluster.CodeFacts) string {
 	if f.Kept {
 		return Kept
@@ -30,13 +30,13 @@ func clusterMode(mode string) (_ string, kept bool) {
 	return mode, false
 }
 
-// keeps reports whether the node keeps a code that people know.
+// keeps reports whether the seat is in kept mode.
 func (r *seatRecord) keeps() bool { return r.Mode == cluster.Manual && r.Code != nil }
 
 // opensAlone reports whether the node opens the slot after a restart.
 func (r *seatRecord) opensAlone() bool { return r.Mode == cluster.Generated || r.keeps() }
 
-// setKept has the node keep the code that its token has. The token checks it, once.
+// setKept switches to kept mode. The token checks the code once.
 func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, code []byte) error {
 	rec := s.recordOf(t)
 	switch {
@@ -75,12 +75,12 @@ func (s *changer) setKept(ctx context.Context, actor cluster.Actor, t *seat, cod
 func (s *changer) keepAndTell(ctx context.Context, t *seat, code []byte) error {
 	err := s.keepCode(t, code)
 	if err == nil {
-		s.report(ctx, t) // at once, because people look at the result
+		s.report(ctx, t) // now, because the user is waiting for the result
 	}
 	return err
 }
 
-// keepCode stores a code that the token has taken.
+// keepCode stores a code that the token has accepted.
 func (s *opener) keepCode(t *seat, code []byte) error {
 	rec := s.recordOf(t)
 	sealed, err := s.sealCode(&rec, code)
@@ -90,7 +90,7 @@ func (s *opener) keepCode(t *seat, code []byte) error {
 	return s.setStored(t, sealed)
 }
 
-// setStored replaces what the node has stored of a code that people know; nil: nothing. The token's code stays.
+// setStored replaces the stored copy of a manual code, or drops it if sealed is nil. The token's code does not change.
 func (s *opener) setStored(t *seat, sealed []byte) error {
 	defer s.Nudge()
 	return s.update(t, func() {
@@ -103,13 +103,14 @@ func (s *opener) setStored(t *seat, sealed []byte) error {
 	})
 }
 
-// mayChangeCode refuses to change a code where the module cannot.
+// mayChangeCode returns an error if the module cannot change codes.
 func mayChangeCode(ctx context.Context, mod *hsm.Module) error {
 	lacks, err := mod.Lacks(ctx, "C_SetPIN")
 	if err != nil || !lacks {
 		return err
 	}
-	return acts.Refuse("only the HSM's own tools can change the codes of its tokens: module %s has no C_SetPIN. Keyferry can keep the current code, so that the slot opens after a restart (mode %q)", mod.Name(), Kept)
+	return acts.Refuse("only the HSM's own tools can change the codes of its tokens: module %s has no C_SetPIN. "+
+		"Keyferry can keep the current code, so that the slot opens after a restart (mode %q)", mod.Name(), Kept)
 }
 
 // FixedCodes reports whether only the HSM's own tools can change the codes of a module's tokens.
@@ -124,7 +125,7 @@ func (s *changer) FixedCodes(ctx context.Context, module string) bool {
 	return err == nil && lacks
 }
 
-// CodeForm says what the codes of a module's tokens look like, where that is special.
+// CodeForm describes the format of the codes of a module's tokens, if it is special.
 func (s *changer) CodeForm(ctx context.Context, module string) string {
 	ctx, cancel := context.WithTimeout(ctx, closeTime)
 	defer cancel()
@@ -139,7 +140,7 @@ func (s *changer) CodeForm(ctx context.Context, module string) string {
 	return ""
 }
 
-// Named says how the codes of a module's tokens begin with a name: hsm.Maker.Named, as far as somebody has asked. It does not wait.
+// Named returns hsm.Maker.Named of a module, if its maker is already known. It does not block.
 func (s *table) Named(module string) string {
 	mod, err := s.around.Module(module)
 	if err != nil || mod.Maker() == nil {
@@ -148,13 +149,13 @@ func (s *table) Named(module string) string {
 	return mod.Maker().Named
 }
 
-// lacks reports whether a module has no such function, as far as somebody has asked. It does not wait.
+// lacks reports whether a module is already known to lack a function. It does not block.
 func (s *table) lacks(module, function string) bool {
 	mod, err := s.around.Module(module)
 	return err == nil && mod.KnownToLack(function)
 }
 
-// noDestroy reports whether a module is known not to destroy keys, and the cluster can be told so.
+// noDestroy reports whether a module is known not to destroy keys, and the protocol can record that.
 func (s *table) noDestroy(module string) bool {
 	mod, err := s.around.Module(module)
 	seat := cluster.Seat{NoDestroy: err == nil && mod.Profile().NoDestroy != ""}
@@ -171,13 +172,13 @@ func (s *table) unnoticed(t *seat) string {
 	return mod.Unnoticed()
 }
 
-// FixedKeys reports whether the module of a slot lets no key be changed, as far as somebody has asked.
+// FixedKeys reports whether the module of a slot is already known not to allow changes to keys.
 func (s *Slots) FixedKeys(slot string) bool {
 	rec, err := s.record(slot)
 	return err == nil && s.lacks(rec.Module, "C_SetAttributeValue")
 }
 
-// MayRename refuses to change the names of keys where the module cannot.
+// MayRename returns an error if the module of a slot cannot rename keys.
 func (s *changer) MayRename(ctx context.Context, slot string) error {
 	mod, err := s.Module(slot)
 	if err != nil {
@@ -187,7 +188,8 @@ func (s *changer) MayRename(ctx context.Context, slot string) error {
 	if err != nil || !lacks {
 		return err
 	}
-	return acts.Refuse("keys in slot %q cannot be renamed on node %s: module %s has no C_SetAttributeValue. Rename the other key, on a node that has it", slot, s.h.Name(), mod.Name())
+	return acts.Refuse("keys in slot %q cannot be renamed on node %s: module %s has no C_SetAttributeValue. "+
+		"Rename the other key, on a node that has it", slot, s.h.Name(), mod.Name())
 }
 
 // changesCode is mayChangeCode for a slot.

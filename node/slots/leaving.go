@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A Leaving is what ends with a slot on this node when it is removed there. The token stays in the HSM.
+// A Leaving describes the consequences of removing a slot from a node. The token stays in the HSM.
 type Leaving struct {
 	Slot   string             `json:"slot"`
 	Node   string             `json:"node"`
@@ -23,23 +23,23 @@ type Leaving struct {
 	Serial string             `json:"serial"`
 	Mode   string             `json:"mode"`
 	Keys   int                `json:"keys"`            // the number of keys on the token, as far as the cluster knows
-	Listed bool               `json:"listed"`          // the node has told at least once what is there
+	Listed bool               `json:"listed"`          // the node has reported its keys at least once
 	Alone  []coverage.KeyName `json:"alone"`           // the keys that no other node has
 	Doomed []coverage.KeyName `json:"to_be_destroyed"` // the keys that are to be destroyed everywhere
 	Apps   []string           `json:"applications"`    // the applications that use the slot on this node
-	Last   bool               `json:"last"`            // no other node has the slot, so it ends with this
+	Last   bool               `json:"last"`            // no other node has the slot, so the slot itself is removed
 	Keeps  bool               `json:"keeps_code"`      // the node alone knows the code, and keeps it: creating the slot again takes the token back
-	Lost   bool               `json:"code_lost"`       // custodians alone could rebuild the code, and cannot any more
-	Delete string             `json:"delete"`          // how to delete the token, for people
+	Lost   bool               `json:"code_lost"`       // only custodians could rebuild the code, and they no longer can
+	Delete string             `json:"delete"`          // how to delete the token
 
-	Same []string `json:"same_token,omitempty"` // other nodes that see the token, and go on using it
+	Same []string `json:"same_token,omitempty"` // other nodes that see the token and continue to use it
 
-	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what brings back the keys in Alone
+	BackedUp []catalog.Fallback `json:"backed_up,omitempty"` // what can restore the keys in Alone
 
 	Remembered []string `json:"remembered,omitempty"` // guards that apply again if the token or its keys come back
 }
 
-// Leaving tells what ends with a slot when it is removed from this node.
+// Leaving previews the removal of a slot from this node.
 func (s *Slots) Leaving(label string) (Leaving, error) {
 	rec, err := s.record(label)
 	if err != nil {
@@ -50,7 +50,7 @@ func (s *Slots) Leaving(label string) (Leaving, error) {
 	return l, nil
 }
 
-// Leavings tells what ends if these nodes remove a slot one after the other. For other nodes it goes by the replicated state.
+// Leavings previews the removal of a slot from each node in turn. For other nodes it uses the replicated state.
 func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 	state := s.h.State()
 	for i, name := range nodes {
@@ -68,7 +68,7 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 	return list
 }
 
-// leavingOf is for a node that leaves a slot after the nodes in gone.
+// leavingOf previews the removal for the node me, after the nodes in gone have left the slot.
 func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) Leaving {
 	slot, held := state.Slots[rec.Slot], maps.Clone(state.Keys[rec.Slot])
 	slot.Seats = maps.Clone(slot.Seats)
@@ -77,7 +77,8 @@ func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) 
 		delete(held, name)
 	}
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, Keys: len(held[me].Keys), Listed: !held[me].Reported.IsZero(),
-		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true, Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
+		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
+		Keeps: rec.usable(), Lost: rec.Mode == cluster.Shared || rec.Next > 0}
 	same := coverage.SameTokens(slot)
 	l.Same, l.Remembered = same.Others(me), rememberedOf(state, me, rec.Slot)
 	for name := range slot.Seats {
@@ -104,7 +105,7 @@ func leavingOf(state *cluster.State, me string, rec seatRecord, gone ...string) 
 	return l
 }
 
-// AppsOf are the applications that use a slot on a node, in order.
+// AppsOf lists the applications that use a slot on a node, by name.
 func AppsOf(s *cluster.State, label, node string) []string {
 	names := []string{}
 	for _, name := range slices.Sorted(maps.Keys(s.Apps)) {
@@ -115,7 +116,7 @@ func AppsOf(s *cluster.State, label, node string) []string {
 	return names
 }
 
-// deletion says how people delete a token. Keyferry cannot: it does not know the officer code.
+// deletion returns the command that deletes a token, if one is known. Keyferry cannot delete it without the SO PIN.
 func (s *Slots) deletion(rec seatRecord) string {
 	if mod, err := s.around.Module(rec.Module); err == nil && strings.Contains(mod.Path(), "softhsm") {
 		return "softhsm2-util --delete-token --serial " + rec.Serial
@@ -123,10 +124,11 @@ func (s *Slots) deletion(rec seatRecord) string {
 	return ""
 }
 
-// Losses are the reasons to think twice, each a sentence without its full stop. Without one, nothing is lost.
+// Losses lists what the removal loses, as sentences without a final period. It is empty if nothing is lost.
 func (l Leaving) Losses() (list []string) {
 	if l.Mode == cluster.Generated && !l.Keeps && len(l.Alone) > 0 {
-		list = append(list, "The node forgets the stored code, which the token has refused. If the token was only locked, nobody can open it after that: try the stored code again first")
+		list = append(list, "The node forgets the stored code, which the token has refused. "+
+			"If the token was only locked, nobody can open it after that: try the stored code again first")
 	}
 	if len(l.Apps) > 0 {
 		list = append(list, fmt.Sprintf("Applications that use the slot on %s: %s. They no longer get the code from Keyferry", l.Node, strings.Join(l.Apps, ", ")))
@@ -141,16 +143,17 @@ func (l Leaving) Losses() (list []string) {
 		list = append(list, "It is not known which keys are on the token")
 	}
 	if l.Lost {
-		list = append(list, "Only its custodians can open the token, with data that the cluster now deletes, so the keys on it are lost for good. Let the slot leave shared mode first")
+		list = append(list, "Only its custodians can open the token, with data that the cluster now deletes, so the keys on it are lost for good. "+
+			"Let the slot leave shared mode first")
 	}
 	return list
 }
 
-// Fallbacks says what brings back the keys that no other node has, if the token is lost. It is no part of the act: a backup in the
-// meantime must not void an approval.
+// Fallbacks describes what can restore the keys that no other node has. It is not part of the act, because a new backup must not
+// void an approval.
 func (l Leaving) Fallbacks() []string { return catalog.Sentences(l.BackedUp) }
 
-// WayBack says how the token gets into a slot again, and how it is deleted.
+// WayBack explains how to use the token in a slot again, and how to delete it.
 func (l Leaving) WayBack() string {
 	text := "Anyone who knows its code can use it in a slot again."
 	switch {
@@ -160,7 +163,8 @@ func (l Leaving) WayBack() string {
 		text = "Nobody can open it any more."
 	}
 	if len(l.Same) > 0 {
-		return text + " " + coverage.SeeWord(l.Same, "sees the same token and still uses it: do not delete it.", "see the same token and still use it: do not delete it.")
+		return text + " " + coverage.SeeWord(l.Same,
+			"sees the same token and still uses it: do not delete it.", "see the same token and still use it: do not delete it.")
 	}
 	if l.Delete == "" {
 		return text + " To delete it, use the HSM's own tool: Keyferry does not know the SO PIN."
@@ -181,8 +185,7 @@ func someKeys(keys []coverage.KeyName) string {
 	return strings.Join(names, ", ")
 }
 
-// Remove takes a slot off this node. The token stays as it is, with its keys. confirmed says that the author knows what is
-// lost with it (Losses): without that, it is refused where there is something.
+// Remove removes a slot from this node. The token keeps its keys. If there are Losses, it requires confirmed.
 func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, confirmed bool) (Leaving, error) {
 	t, unlock, err := s.lock(label)
 	if err != nil {
@@ -196,7 +199,7 @@ func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, c
 	if j, busy := s.h.Jobs.On("slot/" + label); busy {
 		return Leaving{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Work(), j.Actor)
 	}
-	if s.IsOpen(label) { // a key may be a moment old
+	if s.IsOpen(label) { // include keys that were just created
 		brief, cancel := context.WithTimeout(ctx, closeTime)
 		if err := s.around.Keys.Look(brief, label); err != nil {
 			s.h.Log.Warn("the keys of a slot cannot be listed", "slot", label, "error", err)
@@ -209,21 +212,23 @@ func (s *Slots) Remove(ctx context.Context, actor cluster.Actor, label string, c
 	}
 	losses := l.Losses()
 	var u acts.Unconfirmed
-	u.Unless(confirmed || len(losses) == 0, "confirm", fmt.Sprintf("Slot %s was not removed from %s, because of what is lost with it. %s", label, l.Node, strings.Join(slices.Concat(losses, l.Fallbacks()), ". ")))
+	u.Unless(confirmed || len(losses) == 0, "confirm", fmt.Sprintf("Slot %s was not removed from %s, because of what is lost with it. %s",
+		label, l.Node, strings.Join(slices.Concat(losses, l.Fallbacks()), ". ")))
 	if err := u.Refusal(); err != nil {
 		return l, err
 	}
-	detail := strings.Join(append([]string{fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))}, losses...), ". ")
+	stays := fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))
+	detail := strings.Join(append([]string{stays}, losses...), ". ")
 	remove := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "seat.remove", Object: "slot/" + label, Detail: detail}.Begin("")
 	remove.Keys = cluster.ListOf(l.lost()...)
 	return l, s.h.Acts.DoAs(ctx, actor, remove, func() error { return s.leave(ctx, t, rec) })
 }
 
-// closeTime is how long a token is waited for that may be gone.
+// closeTime bounds calls to a token that may be gone.
 const closeTime = 10 * time.Second
 
-// leave forgets a seat. From its first step on the slot is removed, whatever stops the node; the cluster is told until it
-// knows. The caller holds t.changing.
+// leave removes a seat. Once storeLeft returns, the removal survives a crash, and is reported until the cluster records it. The
+// caller holds t.changing.
 func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 	s.around.Keys.DropImports(ctx, rec.Slot)
 	rec.Told = false
@@ -238,14 +243,14 @@ func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 	s.mu.Unlock()
 	ctx = context.WithoutCancel(ctx)
 	s.closeLeft(ctx, rec)
-	t.reporting.Lock() // a report that is under way comes first
+	t.reporting.Lock() // wait for a report in progress
 	t.reporting.Unlock()
 	s.tellLeft(ctx)
 	s.around.Changed()
 	return nil
 }
 
-// closeLeft closes a token that may be gone. Whatever comes of it, the module's next child does not open it.
+// closeLeft closes a token that may be gone. Even if that fails, the module does not open it after a restart.
 func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
 	ctx, cancel := context.WithTimeout(ctx, closeTime)
 	defer cancel()
@@ -258,7 +263,7 @@ func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
 	}
 }
 
-// lost are the keys that go with a slot, as far as an act can name them; its detail has their number.
+// lost returns the keys that the removal loses, up to the limit of an act. The detail of the act has their number.
 func (l Leaving) lost() (list []cluster.ActKey) {
 	for _, k := range append(slices.Clone(l.Alone), l.Doomed...) {
 		list = append(list, cluster.ActKey{Fingerprint: k.Fingerprint, Label: k.Label})

@@ -17,20 +17,19 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Tokens whose slot was removed from this node. Where the node alone knows the code, it keeps it, so that the keys on the
-// token are not lost with the slot: creating the slot again takes the token back.
+// When a slot is removed from this node, the node keeps any code that only it knows, so that the keys on the token are not lost.
+// Creating the slot again takes the token back.
 
-// keyLeft is a bucket among the records of seats, which no label can be called: token -> seatRecord.
+// keyLeft names the bucket of removed tokens (token -> seatRecord) inside store.Seats. It is not a valid label.
 var keyLeft = []byte("\x00left")
 
 func (r *seatRecord) token() string { return r.Module + "/" + r.Serial }
 
-// usable reports whether the node alone could open the token, with what it has stored.
+// usable reports whether only this node has the code of the token, and the token has not refused it.
 func (r *seatRecord) usable() bool {
 	return !r.Refused && !r.keeps() && (r.Code != nil || r.Pending != nil)
 }
 
-// readLeft reads the records of these tokens.
 func readLeft(s *store.Store) (map[string]seatRecord, error) {
 	left := map[string]seatRecord{}
 	return left, s.View(func(tx *bbolt.Tx) error {
@@ -47,7 +46,7 @@ func readLeft(s *store.Store) (map[string]seatRecord, error) {
 	})
 }
 
-// writeLeft changes the records of these tokens, and of the seat that one had or gets, in one durable step.
+// writeLeft changes the records of seats and of removed tokens in one durable transaction.
 func writeLeft(s *store.Store, change func(seats, left *bbolt.Bucket) error) error {
 	return s.Update(store.Seats, func(seats *bbolt.Bucket) error {
 		left, err := seats.CreateBucketIfNotExists(keyLeft)
@@ -58,7 +57,7 @@ func writeLeft(s *store.Store, change func(seats, left *bbolt.Bucket) error) err
 	})
 }
 
-// storeLeft makes a seat one that this node has left. From then on nothing stores it as a seat any more.
+// storeLeft moves a seat to the removed tokens. From then on, save refuses it.
 func (s *recordStore) storeLeft(r seatRecord) error {
 	s.storing.Lock()
 	defer s.storing.Unlock()
@@ -77,7 +76,7 @@ func (s *recordStore) storeLeft(r seatRecord) error {
 	return nil
 }
 
-// storeSeat stores a new seat, whose token may be one that the node has left before.
+// storeSeat stores a new seat, and drops any record of its token as removed.
 func (s *recordStore) storeSeat(r seatRecord) error {
 	s.storing.Lock()
 	defer s.storing.Unlock()
@@ -96,7 +95,6 @@ func (s *recordStore) storeSeat(r seatRecord) error {
 	return nil
 }
 
-// forgetLeft drops what is stored of a token that the node has left.
 func (s *recordStore) forgetLeft(r seatRecord) error {
 	s.storing.Lock()
 	defer s.storing.Unlock()
@@ -109,7 +107,7 @@ func (s *recordStore) forgetLeft(r seatRecord) error {
 	return nil
 }
 
-// leftIn are the tokens that this node has left in a slot, always in the same order.
+// leftIn returns the tokens that this node has removed from a slot, in a stable order.
 func (s *recordStore) leftIn(label string) (list []seatRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +127,7 @@ func (s *recordStore) leftBy(module, serial string) (label string, kept bool) {
 	return r.Slot, r.usable()
 }
 
-// untold are the tokens that this node has left, and the cluster does not know it.
+// untold returns the removed tokens that the cluster has not recorded yet.
 func (s *recordStore) untold() (list []seatRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,16 +139,16 @@ func (s *recordStore) untold() (list []seatRecord) {
 	return list
 }
 
-// tellLeft tells the cluster which slots this node has left, until it knows.
+// tellLeft reports the slots that this node has left and the cluster has not recorded yet.
 func (s *reporter) tellLeft(ctx context.Context) {
-	s.telling.Lock() // else the same word could come once more, after the slot was created again
+	s.telling.Lock() // else a duplicate could arrive after the slot was created again
 	defer s.telling.Unlock()
 	for _, r := range s.untold() {
 		if s.h.Member() != nil {
 			return
 		}
 		_, err := s.h.Cluster.Apply(ctx, &cluster.LeaveSlot{Slot: r.Slot, Serial: r.Serial}, s.h.Self())
-		if err == nil || errors.Is(err, cluster.Behind) || errors.Is(err, cluster.NotFound) { // or it has known no seat
+		if err == nil || errors.Is(err, cluster.Behind) || errors.Is(err, cluster.NotFound) { // the cluster may never have known the seat
 			r.Told, err = true, nil
 			if r.usable() {
 				err = s.storeLeft(r)
@@ -164,8 +162,7 @@ func (s *reporter) tellLeft(ctx context.Context) {
 	}
 }
 
-// noticeDeleted has a module started anew that shows a token with the label of a new slot, where people have deleted that with
-// the HSM's own tool.
+// noticeDeleted restarts a module that still shows a token with the label of a new slot, after the HSM's own tool has deleted it.
 func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, actor cluster.Actor, label string) error {
 	shows := func(info hsm.Info) bool {
 		return slices.ContainsFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == label })
@@ -177,13 +174,14 @@ func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, actor cluste
 	if now, err := mod.Fresh(ctx); err != nil || shows(now) {
 		return err
 	}
-	reload := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.reload", Object: "slot/" + label, Detail: "module " + mod.Name() + ", to notice that the token was deleted"}
+	reload := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.reload", Object: "slot/" + label,
+		Detail: "module " + mod.Name() + ", to notice that the token was deleted"}
 	return s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) })
 }
 
-// keptToken finds the token that a slot of this node had before it was removed, where the node still keeps its code.
+// keptToken finds the token of a removed slot whose code this node still keeps.
 func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept seatRecord, found bool, err error) {
-	if n.Serial != "" && len(n.Code) > 0 { // people know another one
+	if n.Serial != "" && len(n.Code) > 0 { // the user has another code
 		return kept, false, nil
 	}
 	for _, r := range s.leftIn(n.Label) {
@@ -207,7 +205,7 @@ func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept
 // protocolMemory is the first protocol in which the cluster remembers tokens, and decides who may take one back in another mode.
 const protocolMemory = 4
 
-// checkTakeBack refuses to give people the code of a token that only this node can open, unless the actor could also switch its mode.
+// checkTakeBack refuses to give users the code of a token that only this node can open, unless the actor could also switch its mode.
 func (s *Slots) checkTakeBack(actor cluster.Actor, kept seatRecord, n NewSlot) error {
 	state, me := s.h.State(), s.h.Name()
 	switch {
@@ -217,12 +215,13 @@ func (s *Slots) checkTakeBack(actor cluster.Actor, kept seatRecord, n NewSlot) e
 		return acts.Refuse("only node %s knows the code of token %s, from its earlier slot: leave out the serial number, or choose generated mode", me, n.Serial)
 	case state.Protocol() >= protocolMemory:
 	case cluster.Authorize(state, actor, me, cluster.MayManageCodes, n.Label) != nil, state.CoveredAct("slot.set-mode"), state.CoveredAct("slot.change-code"):
-		return acts.Refuse("only node %s knows the code of token %s, which slot %q had before: create the slot in generated mode. A security officer can then switch it to %s mode", me, kept.Serial, n.Label, n.Mode)
+		return acts.Refuse("only node %s knows the code of token %s, which slot %q had before: create the slot in generated mode. "+
+			"A security officer can then switch it to %s mode", me, kept.Serial, n.Label, n.Mode)
 	}
 	return tokens.CheckCode(n.Code, kept.MinCode, kept.MaxCode)
 }
 
-// takeBack gives a slot the token that it had on this node, with the code that the node has kept.
+// takeBack returns a removed token to its slot, with the code that the node has kept.
 func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRecord, n NewSlot) error {
 	token := mod.Token(kept.Serial)
 	code, sealed, err := s.openKept(ctx, token, kept)
@@ -245,8 +244,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	return s.toManual(ctx, t, nil, n.Code)
 }
 
-// openKept opens a token with the code that was kept. Where a change of it was cut off, either of two may be right. A code
-// that was refused is not tried again.
+// openKept opens a token with the kept code. After an interrupted change it tries both codes. A refused code is not tried again.
 func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord) (code, sealed []byte, err error) {
 	for _, sealed := range [][]byte{kept.Pending, kept.Code} {
 		if sealed == nil {
@@ -263,12 +261,13 @@ func (s *Slots) openKept(ctx context.Context, token *hsm.Token, kept seatRecord)
 			return nil, nil, codeError(kept.Slot, err)
 		}
 	}
-	refused := acts.Refusing(worded{fmt.Sprintf("the token %q (serial %s) still exists, but refuses the code that node %s has kept: another program has changed it. Use the token with its serial number and its current code", kept.Slot, kept.Serial, s.h.Name()), err})
+	text := fmt.Sprintf("the token %q (serial %s) still exists, but refuses the code that node %s has kept: another program has changed it. "+
+		"Use the token with its serial number and its current code", kept.Slot, kept.Serial, s.h.Name())
+	refused := acts.Refusing(worded{text, err})
 	return nil, nil, errors.Join(refused, s.forgetLeft(kept))
 }
 
-// KeepsCode reports whether this node alone knows the code of a token that a slot had here before it was removed; any of them
-// where serial is empty.
+// KeepsCode reports whether only this node knows the code of a token that was removed from a slot. An empty serial matches any.
 func (s *recordStore) KeepsCode(label, serial string) bool {
 	return slices.ContainsFunc(s.leftIn(label), func(r seatRecord) bool { return r.usable() && (serial == "" || serial == r.Serial) })
 }

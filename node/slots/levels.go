@@ -10,7 +10,7 @@ import (
 // protocolLevels is the first protocol with security levels of tokens.
 const protocolLevels = 3
 
-// SetLevel says how well the token of a node guards the keys of a slot: 1 to 3, or 0 where nobody is to say.
+// SetLevel sets the security level of a node's token in a slot: 1 to 3, or 0 to unset it.
 func (s *Slots) SetLevel(ctx context.Context, actor cluster.Actor, label, node string, level int) (cluster.Seat, error) {
 	c := &cluster.SetLevel{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial, Level: level}
 	if c.Serial == "" {
@@ -22,7 +22,7 @@ func (s *Slots) SetLevel(ctx context.Context, actor cluster.Actor, label, node s
 	return s.h.State().Slots[label].Seats[node], nil
 }
 
-// software reports whether the keys of a module are files, as far as somebody has asked it.
+// software reports whether a module is already known to store its keys in files.
 func (s *table) software(module string) bool {
 	mod, err := s.around.Module(module)
 	if err != nil {

@@ -21,7 +21,8 @@ func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label str
 	defer unlock()
 	rec := s.recordOf(t)
 	if rec.keeps() {
-		return acts.Refuse("node %s keeps the code of slot %q and does not change it: change it with the HSM's own tool and enter the new one here (mode %q), or switch the slot to manual mode first", s.h.Name(), label, Kept)
+		return acts.Refuse("node %s keeps the code of slot %q and does not change it: "+
+			"change it with the HSM's own tool and enter the new one here (mode %q), or switch the slot to manual mode first", s.h.Name(), label, Kept)
 	}
 	if rec.Mode != cluster.Manual {
 		return acts.Refuse("the code of slot %q is generated: to choose one, switch the slot to manual mode", label)
@@ -35,13 +36,11 @@ func (s *changer) ChangeCode(ctx context.Context, actor cluster.Actor, label str
 	if err := s.changesCode(rec); err != nil {
 		return err
 	}
-	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}, func() error {
-		return s.changeManual(ctx, t, old, code)
-	})
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	return s.h.Acts.Do(ctx, act, func() error { return s.changeManual(ctx, t, old, code) })
 }
 
-// changeManual gives the token another code that people chose. None is stored, so a mark says for the case
-// of a crash that either of the two may be right.
+// changeManual changes a manual code. Neither code is stored, so it first records that either may be right after a crash.
 func (s *changer) changeManual(ctx context.Context, t *seat, old, code []byte) error {
 	if err := s.update(t, func() { t.rec.Changing = true }); err != nil {
 		return err
@@ -63,7 +62,7 @@ func (s *changer) changeManual(ctx context.Context, t *seat, old, code []byte) e
 	return nil
 }
 
-// A SameModeError is the refusal to switch a slot to the mode that it has.
+// A SameModeError reports that a slot already has the requested mode.
 type SameModeError struct {
 	Slot, Mode string
 	Settled    bool // no unfinished change of the code can still alter the mode
@@ -73,11 +72,11 @@ func (e SameModeError) Error() string {
 	return fmt.Sprintf("slot %q is already in %s mode", e.Slot, e.Mode)
 }
 
-// SetMode switches who holds the code of a slot. To generated mode, old is the present code and code is
-// ignored; a slot that is in generated mode already gets another generated code, where its stored one was
-// refused. To manual mode, code is the one people chose; old is needed only where the stored code is not
-// the token's any more. A shared slot takes it too: whoever has the present code, because another program
-// has set it, needs no custodians, and they could not open the token any more. The token checks it, once.
+// SetMode changes who holds the code of a slot. The token checks old, the current code, once.
+//
+// For generated mode, code is ignored. A slot that is already in that mode gets a new code if its stored one was refused.
+// For manual mode, code is the new code, and old is needed only if the stored code is no longer the token's.
+// A shared slot can be switched with old, too: if another program has changed the code, the custodians cannot open the token.
 func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode string, old, code []byte) error {
 	defer clear(old)
 	defer clear(code)
@@ -93,7 +92,7 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 	switch {
 	case mode == Kept:
 		return s.setKept(ctx, actor, t, old)
-	case mode == cluster.Manual && rec.keeps() && len(code) == 0: // people know the code already
+	case mode == cluster.Manual && rec.keeps() && len(code) == 0: // users already know the code
 		return s.switchMode(ctx, actor, label, mode, "", func() error {
 			err := s.setStored(t, nil)
 			if err == nil {
@@ -103,7 +102,8 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 		})
 	}
 	if rec.Mode == cluster.Shared && len(old) == 0 {
-		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. If another program has changed the code of the token, enter its current code", label)
+		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. "+
+			"If another program has changed the code of the token, enter its current code", label)
 	}
 	if rec.Mode == mode && !rec.keeps() && !(mode == cluster.Generated && rec.Refused) {
 		return acts.Refusing(SameModeError{Slot: label, Mode: mode, Settled: rec.Pending == nil})
@@ -132,17 +132,17 @@ func (s *changer) SetMode(ctx context.Context, actor cluster.Actor, label, mode 
 	})
 }
 
-// switchMode runs f as the act that gives the token of a slot another mode. more is added to its detail.
+// switchMode runs f as the act that changes the mode of a slot. more is appended to its detail.
 func (s *changer) switchMode(ctx context.Context, actor cluster.Actor, label, mode, more string, f func() error) error {
-	begin := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label, Detail: "to " + mode + ", node " + s.h.Name() + more}.Begin("")
+	begin := acts.Act{Actor: actor, Permission: cluster.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
+		Detail: "to " + mode + ", node " + s.h.Name() + more}.Begin("")
 	if s.h.State().Protocol() >= protocolMemory { // the field is older, but approvals of older programs do not cover it
 		begin.Mode, begin.Kept = clusterMode(mode)
 	}
 	return s.h.Acts.DoAs(ctx, actor, begin, f)
 }
 
-// toGenerated stores a new code as pending, gives it to the token, and then counts it as the code. The
-// caller holds t.changing.
+// toGenerated stores a new code as pending, sets it on the token, and then makes it current. The caller holds t.changing.
 func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	rec := s.recordOf(t)
 	if err := s.mayGenerate(rec.Slot); err != nil {
@@ -166,7 +166,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	}
 	s.h.Fault("code: pending stored")
 	if err := s.setCode(ctx, t, old, code); err != nil {
-		if acts.IsRefusal(err) { // the token has the old one for sure
+		if acts.IsRefusal(err) { // the token certainly has the old one
 			s.update(t, func() { t.rec.Pending = nil })
 		}
 		return err
@@ -180,13 +180,13 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 		return err
 	}
 	if rec.Mode == cluster.Generated {
-		s.Nudge() // the cluster learns of the new code's age by a report
+		s.Nudge() // report the age of the new code
 		return nil
 	}
 	return s.tell(ctx, t)
 }
 
-// toManual gives the token a code that people chose, and forgets the stored one.
+// toManual sets a code that a user chose, and forgets the stored one.
 func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error {
 	rec := s.recordOf(t)
 	stored := len(old) == 0
@@ -226,7 +226,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 	return s.tell(ctx, t)
 }
 
-// setCode has the token change its code. Whoever asked may go away meanwhile: the answer must be waited for.
+// setCode changes the token's code. It ignores the cancellation of ctx, because the outcome must be known.
 func (s *changer) setCode(ctx context.Context, t *seat, old, code []byte) error {
 	ctx = context.WithoutCancel(ctx)
 	rec := s.recordOf(t)
@@ -244,7 +244,7 @@ func (s *changer) setCode(ctx context.Context, t *seat, old, code []byte) error 
 	return nil
 }
 
-// useCode opens a token that was closed with the code it has just got, and gives the code to applications.
+// useCode opens a closed token with its new code, and gives the code to applications.
 func (s *changer) useCode(ctx context.Context, t *seat, code []byte) error {
 	s.mu.Lock()
 	open, slot := t.open, t.rec.Slot

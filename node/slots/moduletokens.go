@@ -2,19 +2,19 @@ package slots
 
 import "slices"
 
-// Know has a module that was started just now tell the tokens of this node from others with the same serial number.
+// Know registers this node's tokens with a module that has just started, to distinguish them from others with the same serial number.
 func (s *table) Know(module string) {
 	for _, r := range s.recordsOf(module) {
 		s.know(r)
 	}
 }
 
-// KeepsCodesOf reports whether the node has stored codes of tokens of a module, also of slots that were removed.
+// KeepsCodesOf reports whether the node stores codes for a module's tokens, including those of removed slots.
 func (s *table) KeepsCodesOf(module string) bool {
 	return slices.ContainsFunc(s.recordsOf(module), func(r seatRecord) bool { return r.Code != nil || r.Pending != nil })
 }
 
-// recordsOf are the tokens of a module, also those of slots that were removed.
+// recordsOf returns the records of a module's tokens, including those of removed slots.
 func (s *table) recordsOf(module string) []seatRecord {
 	var list []seatRecord
 	s.mu.Lock()

@@ -21,25 +21,25 @@ import (
 type NewSlot struct {
 	Label  string `json:"label"`            // the label of the slot, up to 32 bytes; required
 	Module string `json:"module,omitempty"` // the PKCS#11 module; by default that of the token that comes back or was lost in a restore, or the first one
-	// Mode is required. It says who has the code: only the node (cluster.Generated), only people (cluster.Manual), or both
-	// ("kept", for an existing token).
+	// Mode is required. It says who has the code: only the node (cluster.Generated), only users (cluster.Manual), or both ("kept", for
+	// an existing token).
 	Mode   string `json:"mode"`
 	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual mode, or the current code of an existing token
 	Serial string `json:"serial,omitempty"` // the serial number of an existing token to use; by default a new one is created
-	// Sync is how keys are copied if this creates the slot: cluster.Automatic, cluster.OnApproval or cluster.ByHand; see UsualSync.
-	// In the API, the default is cluster.Automatic, unless a policy requires approval for that or the token already has keys. A
-	// token that comes back keeps the setting of its earlier slot.
+	// Sync selects how keys are copied if this creates the slot: cluster.Automatic, cluster.OnApproval or cluster.ByHand; see UsualSync.
+	// In the API, the default is cluster.Automatic, unless a policy requires approval for that or the token already has keys. A token
+	// that comes back keeps the setting of its earlier slot.
 	Sync string `json:"sync,omitempty"`
 
 	// Confirmations that may be required: see acts.Unconfirmed.
 
 	ReplaceCode bool `json:"replace_code,omitempty"` // confirms that the token gets a new code, which programs that use it do not know
-	OpenAlone   bool `json:"open_alone,omitempty"`   // confirms that this node opens the slot automatically, although people have its code on others
+	OpenAlone   bool `json:"open_alone,omitempty"`   // confirms that this node opens the slot automatically, although users have its code on others
 	SendKeys    bool `json:"send_keys,omitempty"`    // confirms that the keys of the token are copied to other nodes immediately
 }
 
-// UsualMode is the mode of a slot that is created without a choice, on a node that has no token in it. seats are those of
-// other nodes: what people guard there they guard here, too. The code of a token that is taken stays.
+// UsualMode returns the default mode of a new token, given the seats of other nodes: a slot that users guard there is guarded here
+// too. taken says that the token exists, in which case it keeps its code.
 func UsualMode(seats map[string]cluster.Seat, taken bool) string {
 	mode := cluster.Generated
 	for _, seat := range seats {
@@ -68,14 +68,15 @@ func checkMode(n NewSlot) error {
 		}
 		return acts.Refuse("mode %q is for tokens that exist and have a code: name one by its serial number, or choose %q", Kept, cluster.Generated)
 	case cluster.Shared:
-		return acts.Refuse("slot %q is shared by custodians, who cannot open a new token yet: create it in manual mode, with a code that you choose. Then set the custodians of the slot again, so that they can open this token, too", acts.Clipped(label))
+		return acts.Refuse("slot %q is shared by custodians, who cannot open a new token yet: "+
+			"create it in manual mode, with a code that you choose. "+
+			"Then set the custodians of the slot again, so that they can open this token, too", acts.Clipped(label))
 	}
 	return acts.Refuse("a slot's mode is %q, %q or %q, not %q", cluster.Generated, cluster.Manual, Kept, acts.Clipped(mode))
 }
 
-// Create gives this node a token in a slot: a new one or, with a serial number, one that is there
-// already. The officer code of a new token is random and thrown away, so that nobody can reset the user
-// code by it.
+// Create gives this node a token in a slot: a new one, or an existing one by its serial number. The SO PIN of a new token is random
+// and discarded, so that nobody can use it to reset the user PIN.
 func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) error {
 	defer clear(n.Code)
 	n.Label = strings.TrimSpace(n.Label)
@@ -124,7 +125,7 @@ func (s *Slots) Create(ctx context.Context, actor cluster.Actor, n NewSlot) erro
 	return s.h.Acts.DoAs(ctx, actor, create, func() error { return s.initialize(ctx, mod, rec, n.Code) })
 }
 
-// creation is the act that creates a seat. back says that only the node knows the code of its token.
+// creation returns the act that creates a seat. back says that only the node knows the code of its token.
 func creation(rec seatRecord, back bool) *cluster.BeginAct {
 	detail := "mode " + rec.Mode + ", module " + rec.Module
 	if rec.Serial != "" {
@@ -139,7 +140,7 @@ func creation(rec seatRecord, back bool) *cluster.BeginAct {
 	return create
 }
 
-// checkGuards refuses a mode or a way for keys to travel that a new seat cannot have, or not without a confirmation.
+// checkGuards refuses an authentication or synchronization mode that a new seat cannot have, or that lacks a confirmation.
 func (s *Slots) checkGuards(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot, back bool) error {
 	r := returnOf(s.h.State(), s.h.Name(), NewSlot{Label: rec.Slot, Module: rec.Module, Serial: rec.Serial}, back)
 	if err := s.checkSync(n, r.Sync); err != nil {
@@ -164,7 +165,7 @@ func wasKept(s *cluster.State, rec seatRecord) bool {
 	return slot.Label == rec.Slot && token.Kept
 }
 
-// isFree refuses a label that this node has a slot for, or may have.
+// isFree returns an error if this node has, or may have, a slot with the label.
 func (s *Slots) isFree(label string) error {
 	s.mu.Lock()
 	_, taken := s.seats[label]
@@ -182,9 +183,9 @@ func (s *Slots) isFree(label string) error {
 	return nil
 }
 
-// checkCustody refuses to let this node alone hold a code that people have, or guard elsewhere, unless the author has
-// confirmed that. Where others have to approve another holder, they are asked by the switch of the mode, which comes later.
-// same says that the token comes back with the mode and the code that it had, so there is no switch to ask about.
+// checkCustody requires a confirmation before this node holds a code that users have, or guard on other nodes. If a policy covers
+// that, it refuses: approval is requested by a later switch of the mode. same says that the token returns with its earlier mode and
+// code, so there is no switch to approve.
 func (s *Slots) checkCustody(n NewSlot, same bool) error {
 	if n.Mode == cluster.Manual {
 		return nil
@@ -204,17 +205,20 @@ func (s *Slots) checkCustody(n NewSlot, same bool) error {
 		if apps := AppsOf(state, n.Label, me); len(apps) > 0 {
 			who = "Applications that use the slot here: " + strings.Join(apps, ", ")
 		}
-		u.Unless(n.ReplaceCode, "replace_code", fmt.Sprintf("The current code of token %s would be replaced by a generated one, and programs that use it would get CKR_PIN_INCORRECT. %s. In manual mode the code stays", n.Label, who))
+		u.Unless(n.ReplaceCode, "replace_code", fmt.Sprintf("The current code of token %s would be replaced by a generated one, "+
+			"and programs that use it would get CKR_PIN_INCORRECT. %s. In manual mode the code stays", n.Label, who))
 	}
 	if len(guards) > 0 {
-		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("People have the code of slot %s on %s. In %s mode %s would open the slot alone after every restart. In manual mode it waits for people, too", n.Label, coverage.ListOf(guards), n.Mode, me))
+		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("People have the code of slot %s on %s. "+
+			"In %s mode %s would open the slot alone after every restart. In manual mode it waits for people, too", n.Label, coverage.ListOf(guards), n.Mode, me))
 	} else if v.Guarded() {
-		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("Slot %s was in %s mode before the restore. In %s mode %s would open it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, n.Mode, me))
+		u.Unless(n.OpenAlone, "open_alone", fmt.Sprintf("Slot %s was in %s mode before the restore. "+
+			"In %s mode %s would open it alone after every restart. In manual mode it waits for people", n.Label, v.Mode, n.Mode, me))
 	}
 	return u.Refusal()
 }
 
-// guardedOn are the other nodes on which people have to come to open a slot, in order.
+// guardedOn lists the other nodes on which the slot is not in generated mode, by name.
 func guardedOn(s *cluster.State, label, me string) (nodes []string) {
 	for name, seat := range s.Slots[label].Seats {
 		if name != me && seat.Mode != cluster.Generated {
@@ -225,10 +229,10 @@ func guardedOn(s *cluster.State, label, me string) (nodes []string) {
 	return nodes
 }
 
-// adopt takes a token that is there. To have a generated code it gets a new one.
+// adopt puts an existing token into a slot. For generated mode, it replaces the code.
 func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot) error {
 	mode := rec.Mode
-	rec.Mode = cluster.Manual // its code came from people, until it is changed
+	rec.Mode = cluster.Manual // a user knows its code until it is changed
 	token := mod.Token(rec.Serial)
 	if err := token.Login(ctx, n.Code, true); err != nil {
 		return codeError(rec.Slot, err)
@@ -258,8 +262,8 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	return s.toGenerated(ctx, t, n.Code)
 }
 
-// admit looks at what is on a token that is to be taken, before the cluster knows of it. Its keys go nowhere before somebody
-// has said so. A token that is not taken is closed again.
+// admit inspects the keys of an existing token before the cluster learns of it, so that none is copied without consent. It closes a
+// token that it refuses.
 func (s *Slots) admit(ctx context.Context, token *hsm.Token, rec *seatRecord, n NewSlot) error {
 	objects, err := token.Objects(ctx, 0, true)
 	var prints []string
@@ -276,8 +280,7 @@ func (s *Slots) admit(ctx context.Context, token *hsm.Token, rec *seatRecord, n 
 	return nil
 }
 
-// Shown counts the public keys that a token shows to everybody. It is for what people are told before a token is taken: there
-// may be more keys.
+// Shown counts the public keys that a token shows without a login, for a preview before it is adopted. There may be more keys.
 func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 	mod, err := s.around.Module(module)
 	if err != nil {
@@ -293,8 +296,8 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 	return len(objects.Keys)
 }
 
-// checkTravel refuses a token whose keys would leave at once, unless the author knows that. seen says whether prints are those of its
-// keys; otherwise it may have any.
+// checkTravel requires a confirmation if the keys of a token would be copied immediately. seen says whether prints lists its keys;
+// otherwise it may have any.
 func (s *Slots) checkTravel(rec seatRecord, n NewSlot, prints []string, seen bool) error {
 	state := s.h.State()
 	to := GoAtOnce(state, rec.Slot, s.h.Name(), rec.Serial)
@@ -309,12 +312,14 @@ func (s *Slots) checkTravel(rec seatRecord, n NewSlot, prints []string, seen boo
 		which, going = "any keys", len(to)
 	}
 	var u acts.Unconfirmed
-	u.Unless(n.SendKeys || going == 0, "send_keys", fmt.Sprintf("Keys of slot %s are synchronized automatically: %s of this token would be copied to %s at once. To release them one by one, set the policy of the slot to %q first", rec.Slot, which, coverage.ListOf(to), cluster.OnApproval))
+	u.Unless(n.SendKeys || going == 0, "send_keys", fmt.Sprintf("Keys of slot %s are synchronized automatically: "+
+		"%s of this token would be copied to %s at once. To release them one by one, set the policy of the slot to %q first",
+		rec.Slot, which, coverage.ListOf(to), cluster.OnApproval))
 	return u.Refusal()
 }
 
-// GoAtOnce are the nodes to which keys of a slot go as soon as a node has them on the token with a serial number, without
-// anybody's word. Nodes that see the same token have them already.
+// GoAtOnce returns the nodes to which keys on the token serial of node from are copied without a release. It omits nodes that see
+// the same token.
 func GoAtOnce(s *cluster.State, label, from, serial string) (nodes []string) {
 	slot := s.Slots[label]
 	if slot.Sync.Mode != cluster.Automatic || !slot.Takes(from) {
@@ -324,7 +329,7 @@ func GoAtOnce(s *cluster.State, label, from, serial string) (nodes []string) {
 	return slices.DeleteFunc(coverage.TakesPart(slot), func(name string) bool { return name == from || slices.Contains(same, name) })
 }
 
-// withToken are the nodes whose token in a slot has a serial number, in order.
+// withToken lists the nodes whose token in a slot has a serial number, by name.
 func withToken(slot cluster.Slot, serial string) (nodes []string) {
 	for name, seat := range slot.Seats {
 		if seat.Serial == serial {
@@ -335,8 +340,8 @@ func withToken(slot cluster.Slot, serial string) (nodes []string) {
 	return nodes
 }
 
-// UsualSync is the mode of a slot that is made without a choice: keys are copied automatically, as long as nobody has
-// said that this needs the approval of others. It is empty for a slot that is there already.
+// UsualSync returns the default synchronization mode of a new slot: automatic, unless a policy requires approval for that. It
+// returns "" for an existing slot.
 func UsualSync(s *cluster.State, label string) string {
 	if _, ok := s.Slots[strings.TrimSpace(label)]; ok {
 		return ""
@@ -347,8 +352,7 @@ func UsualSync(s *cluster.State, label string) string {
 	return cluster.Automatic
 }
 
-// checkSync refuses a choice of how keys travel that the new seat would not make true. remembered is the policy of a removed slot that
-// comes back.
+// checkSync refuses a synchronization mode that the new seat cannot set. remembered is the policy of a removed slot that returns.
 func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 	switch n.Sync {
 	case "":
@@ -361,11 +365,13 @@ func (s *Slots) checkSync(n NewSlot, remembered *cluster.SyncPolicy) error {
 	slot, there := state.Slots[n.Label]
 	switch is := cmp.Or(slot.Sync.Mode, cluster.ByHand); {
 	case there && is != n.Sync:
-		return acts.Refuse("slot %q already exists on other nodes, and the policy of its keys is %q: create it here without a policy, then change that for all nodes", n.Label, is)
+		return acts.Refuse("slot %q already exists on other nodes, and the policy of its keys is %q: "+
+			"create it here without a policy, then change that for all nodes", n.Label, is)
 	case there || !state.GuardsTravel():
 	case remembered != nil:
 		if was := cmp.Or(remembered.Mode, cluster.ByHand); was != n.Sync {
-			return acts.Refuse("slot %q comes back with the policy %q for its keys, and changing that requires approval: create it without a policy, then request another one", n.Label, was)
+			return acts.Refuse("slot %q comes back with the policy %q for its keys, and changing that requires approval: "+
+				"create it without a policy, then request another one", n.Label, was)
 		}
 	case n.Sync != cluster.ByHand:
 		return acts.Refuse("a policy requires approval for automatic synchronization: create the slot with %q, then request another way", cluster.ByHand)

@@ -11,13 +11,13 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// An existing token may have keys of other slots, whose guards come along. The act that takes the token has to name these origins,
-// but the keys are known only after the login, which is part of the act. So an act that has named too few is begun again.
+// An existing token may have keys of other slots, whose guards then apply. The act that adopts it must name these origins, but the
+// keys are known only after the login, which is part of the act. So an act that named too few is retried.
 
 var errOrigins = acts.Refuse("the token has keys of other slots, so the action has to begin again and name them")
 
-// mostAttempts bounds how often an act begins again. The second attempt names what the login showed. More are needed if a slot
-// reports one of these keys while the act runs.
+// mostAttempts bounds the retries of that act. The second attempt names what the login showed. More are needed if a slot reports one
+// of these keys while the act runs.
 const mostAttempts = 5
 
 // take runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
@@ -45,7 +45,7 @@ func (s *Slots) take(ctx context.Context, create *cluster.BeginAct, rec seatReco
 	return err
 }
 
-// begunAgain adds to a request for approval that the login has shown why it is needed. second says that there was one before.
+// begunAgain explains, in a request for approval, that the login made it necessary. second says that there was an earlier request.
 func (s *Slots) begunAgain(err error, second bool) error {
 	e, ok := errors.AsType[*cluster.Error](err)
 	if !ok || e.Code != cluster.NeedsApproval {
@@ -93,7 +93,7 @@ func (s *Slots) checkOrigins(rec seatRecord, prints []string) error {
 	return nil
 }
 
-// see notes which keys a token has, and returns their fingerprints.
+// see caches the fingerprints of a token's keys, and returns them.
 func (s *table) see(rec seatRecord, keys map[string]cluster.Held) []string {
 	prints := slices.Collect(maps.Keys(keys))
 	s.mu.Lock()
@@ -102,7 +102,7 @@ func (s *table) see(rec seatRecord, keys map[string]cluster.Held) []string {
 	return prints
 }
 
-// seenOn returns the fingerprints of the keys that a token had when somebody last tried to take it.
+// seenOn returns the fingerprints that a token had at the last attempt to adopt it.
 func (s *table) seenOn(rec seatRecord) (prints []string, seen bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

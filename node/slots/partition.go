@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// SetPartition says what a slot is called, what it is for, and which accounts use it.
+// SetPartition sets the display name, the uses and the accounts of a slot.
 func (s *Slots) SetPartition(ctx context.Context, actor cluster.Actor, c *cluster.SetPartition) (cluster.Partition, error) {
 	if _, err := s.h.Cluster.Apply(ctx, c, actor); err != nil {
 		return cluster.Partition{}, err

@@ -16,24 +16,22 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// receiverLife is how long a statement of receiver keys is good; it is renewed at half of it.
+// receiverLife is the validity of a statement of receiver keys. It is renewed halfway.
 const receiverLife = 365 * 24 * time.Hour
 
-// stated is a statement of receiver keys with what was read from it. To verify its signature takes longer than
-// to look at the token.
+// stated caches a verified statement of receiver keys, because verifying it takes longer than listing the token.
 type stated struct {
 	text string
 	syncpkg.ReceiverKeys
 }
 
-// holds reports whether the statement is about these keys, and need not be renewed.
+// holds reports whether the statement is for these keys and needs no renewal.
 func (k *stated) holds(transport, seal []byte, now time.Time) bool {
 	return bytes.Equal(k.Transport, transport) && bytes.Equal(k.Seal.Public, seal) &&
 		!k.Created.After(now.Add(syncpkg.MaxSkew)) && now.Before(k.NotAfter.Add(-receiverLife/2))
 }
 
-// receiver makes sure that the token has a transport key and that there is a valid statement of each that it has,
-// signed by the node's identity key. keys are those that it has.
+// receiver ensures that the token has a transport key, and that each of keys has a valid statement signed by the identity key.
 func (s *opener) receiver(ctx context.Context, t *seat, token *hsm.Token, keys []tokens.TransportKey) error {
 	public := tokens.Transport(keys, hsm.Scheme)
 	if public == nil && !token.Profile().NoOwnKeys {
@@ -55,7 +53,7 @@ func (s *opener) receiver(ctx context.Context, t *seat, token *hsm.Token, keys [
 	now := s.h.Now()
 	t.attested = now
 	s.mu.Unlock()
-	// statement is text as long as that holds, and else another one.
+	// statement returns text while it holds, and otherwise signs a new one.
 	statement := func(cache *stated, text, scheme string, public []byte) (string, error) {
 		if public == nil {
 			return "", nil
@@ -102,10 +100,10 @@ func (s *opener) receiver(ctx context.Context, t *seat, token *hsm.Token, keys [
 	if first == rec.Receiver && w == rec.Wrapping {
 		return nil
 	}
-	return s.update(t, func() { t.rec.Receiver, t.rec.Wrapping, t.attested = first, w, time.Time{} }) // looked at again soon: see package tokens
+	return s.update(t, func() { t.rec.Receiver, t.rec.Wrapping, t.attested = first, w, time.Time{} }) // check again soon: see package tokens
 }
 
-// Restate states the receiver keys of all open slots again, after the identity key has changed.
+// Restate signs the receiver keys of all open slots again, after the identity key has changed.
 func (s *opener) Restate(ctx context.Context) {
 	s.mu.Lock()
 	seats := slices.Collect(maps.Values(s.seats))
@@ -120,8 +118,8 @@ func (s *opener) Restate(ctx context.Context) {
 	}
 }
 
-// attestPause is how often attest lists a token: every minute, and less often if it has many keys and nothing is wrong. Changes that
-// matter do not wait for it: see LostReceiver, Reattest and Restate. The caller holds s.mu.
+// attestPause returns the interval at which attest lists a token: a minute, or more if it has many keys and nothing is wrong.
+// Important changes do not wait for it: see LostReceiver, Reattest and Restate. The caller holds s.mu.
 func (s *opener) attestPause(t *seat) time.Duration {
 	const keysPerMinute = 100
 	if t.reason != "" {
@@ -131,9 +129,8 @@ func (s *opener) attestPause(t *seat) time.Duration {
 	return time.Duration(1+keys/keysPerMinute) * time.Minute
 }
 
-// attest checks regularly whether the statement of an open slot's receiver keys holds, and renews it. So it
-// is renewed also in a slot that stays open for a year, and made once the admin token is back. The caller holds
-// t.changing.
+// attest periodically checks and renews the statement of an open slot's receiver keys. That covers slots that stay open for a year,
+// and an admin token that comes back. The caller holds t.changing.
 func (s *opener) attest(ctx context.Context, t *seat) {
 	now := s.h.Now()
 	s.mu.Lock()
@@ -161,12 +158,12 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 	}
 }
 
-// initializedReason is what a slot says whose token another program has initialized.
-const initializedReason = "another program has initialized the token again, so its keys are gone. Enter its new authentication code: the keys can then be copied from other nodes, or restored from a backup"
+const initializedReason = "another program has initialized the token again, so its keys are gone. " +
+	"Enter its new authentication code: the keys can then be copied from other nodes, or restored from a backup"
 
-// openAnew has a token opened again that has lost Keyferry's own key. Another program may have initialized it: modules do not tell those
-// that are logged in, and what they then create cannot be read later. So it returns the transport keys that it has seen: a second look
-// could find the token initialized since then, and have a key created there. The caller holds t.changing.
+// openAnew returns the transport keys of a token, and reopens it if they are gone. Another program may have initialized it: modules
+// do not notify sessions that are logged in, and objects that those create cannot be read later. The caller must use the returned
+// keys, because a second listing could find the token initialized since, and create a key there. It holds t.changing.
 func (s *opener) openAnew(ctx context.Context, t *seat, mod *hsm.Module) ([]tokens.TransportKey, error) {
 	rec := s.recordOf(t)
 	token := mod.Token(rec.Serial)
@@ -182,11 +179,11 @@ func (s *opener) openAnew(ctx context.Context, t *seat, mod *hsm.Module) ([]toke
 	if open, _ := token.Holds(nil); !open {
 		return nil, errors.New(initializedReason)
 	}
-	// What was stated of the lost key is forgotten, so that a token which takes no new one is not opened again each minute.
+	// Forget the statement of the lost key, so that a token that accepts no new one is not reopened each minute.
 	return nil, s.update(t, func() { t.emptied, t.rec.Receiver = false, "" })
 }
 
-// receiving is what an open slot says of itself: nothing, unless no package can be sent to it.
+// receiving logs err and returns it as the reason why an open slot cannot receive packages, or "" if err is nil.
 func (s *opener) receiving(slot string, err error) (reason string) {
 	if err == nil {
 		return ""
@@ -195,7 +192,7 @@ func (s *opener) receiving(slot string, err error) (reason string) {
 	return acts.Line("it cannot receive packages: " + err.Error())
 }
 
-// LostReceiver has the transport key of a slot created again now, because another program has removed it.
+// LostReceiver recreates the transport key of a slot now, because another program has removed it.
 func (s *opener) LostReceiver(label string) {
 	s.h.Log.Warn("another program has removed the key that receives packages", "slot", label)
 	s.mu.Lock()
@@ -206,14 +203,14 @@ func (s *opener) LostReceiver(label string) {
 	s.Nudge()
 }
 
-// told is what the cluster is told of a seat's wrapping, as far as all nodes can read it.
+// told returns the wrapping capabilities of rec that all nodes can read.
 func (s *reporter) told(rec seatRecord) cluster.Wrapping {
 	w := rec.Wrapping
 	s.h.State().Spare(&w)
 	return w
 }
 
-// Reattest has the open slots of a module tell soon what has changed about them.
+// Reattest makes the open slots of a module check and report their state soon.
 func (s *opener) Reattest(module string) {
 	s.mu.Lock()
 	for _, t := range s.seats {

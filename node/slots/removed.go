@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// What the cluster remembers of removed slots and tokens, for people: see cluster.Former.
+// This file presents the cluster's memory of removed slots and tokens: see cluster.Former.
 
 // Removed is a slot that was removed, or a current one that tokens have left.
 type Removed struct {
@@ -58,7 +58,7 @@ func formerToken(slot cluster.Slot, module, serial string) (cluster.FormerToken,
 	return cluster.FormerToken{}, false
 }
 
-// Removed lists what is remembered under a label, or under all if it is empty.
+// Removed lists the removed tokens and slots with a label, or all if it is empty.
 func (s *Slots) Removed(label string) []Removed {
 	state, list := s.h.State(), []Removed{}
 	for _, slot := range remembering(state) {
@@ -83,10 +83,11 @@ func (s *Slots) Removed(label string) []Removed {
 	return list
 }
 
-// Forget drops what is remembered under a label, and returns it. confirmed says that its author knows what follows.
+// Forget drops and returns the memory of removed tokens and slots with a label. It requires confirmed.
 func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
-	text := fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. If such a token or one of its keys comes back, its earlier security level, uses and accounts do not come with it.", label)
+	text := fmt.Sprintf("The guards of the removed tokens of slot %s would be forgotten. "+
+		"If such a token or one of its keys comes back, its earlier security level, uses and accounts do not come with it.", label)
 	var u acts.Unconfirmed
 	u.Unless(confirmed || len(list) == 0, "confirm", strings.TrimSuffix(strings.Join(append([]string{text}, Copies(list)...), " "), "."))
 	if err := u.Refusal(); err != nil {
@@ -98,7 +99,7 @@ func (s *Slots) Forget(ctx context.Context, actor cluster.Actor, label string, c
 	return list, nil
 }
 
-// Copies says which copies of keys stay when these slots are forgotten, each sentence once.
+// Copies describes the copies of keys that stay when these slots are forgotten, without duplicates.
 func Copies(list []Removed) (sentences []string) {
 	for _, r := range list {
 		for _, text := range r.Copies {
@@ -110,7 +111,7 @@ func Copies(list []Removed) (sentences []string) {
 	return sentences
 }
 
-// TokenGuards names the mode of a token, and its security level if somebody has set that.
+// TokenGuards names the mode of a token, and its security level if that is set.
 func TokenGuards(t cluster.FormerToken) []string {
 	guards := []string{ModeOf(t.Mode, cluster.CodeFacts{Kept: t.Kept}) + " mode"}
 	if t.Level > cluster.LevelSoftware {
@@ -119,7 +120,7 @@ func TokenGuards(t cluster.FormerToken) []string {
 	return guards
 }
 
-// SlotGuards names the uses and accounts of a slot if somebody has set them, and how its keys are synchronized.
+// SlotGuards names the uses and accounts of a slot if they are set, and its synchronization mode.
 func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) {
 	if p.Version > 0 {
 		guards = append(guards, "uses ("+cmp.Or(strings.Join(p.Uses, ", "), "none")+")")
@@ -130,17 +131,17 @@ func SlotGuards(p cluster.Partition, sync cluster.SyncPolicy) (guards []string) 
 	return append(guards, "synchronization ("+cmp.Or(sync.Mode, cluster.ByHand)+")")
 }
 
-// A Return is what is remembered for a slot that is about to be created on this node.
+// A Return holds the remembered settings for a slot that is about to be created on this node.
 type Return struct {
 	Serial    string              `json:"serial,omitempty"` // the serial number of the token that comes back; empty if none does
 	Module    string              `json:"module,omitempty"`
 	Mode      string              `json:"mode,omitempty"`       // the mode in which it comes back by default
 	KeepsCode bool                `json:"keeps_code,omitempty"` // only this node knows its code
 	Sync      *cluster.SyncPolicy `json:"sync,omitempty"`       // the policy of the removed slot that comes back with it
-	Note      string              `json:"note,omitempty"`       // all of that for people; also where only keys could come back
+	Note      string              `json:"note,omitempty"`       // the same as text; also set if only keys could come back
 }
 
-// Return says what comes back if a slot is created with the label, module and serial number in n.
+// Return previews what is restored if a slot is created with the label, module and serial number in n.
 func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
 	n.Label = strings.TrimSpace(n.Label)
 	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
@@ -161,7 +162,7 @@ func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
 	return r
 }
 
-// unopenable says why nobody has the code of a token, and what to do, after "the"; empty if somebody may have it.
+// unopenable explains why nobody has the code of a token, as text that follows "the". It returns "" if the code may be known.
 func (s *Slots) unopenable(n NewSlot) string {
 	return unopenable(s.h.State(), s.h.Name(), n, s.deletion(seatRecord{Module: n.Module, Serial: n.Serial}))
 }
@@ -210,7 +211,7 @@ func returnOf(s *cluster.State, me string, n NewSlot, back bool) Return {
 	return r
 }
 
-// lastSlotOf finds the slot that a token has left last. Serial numbers are not unique, so it must have had that label or this node.
+// lastSlotOf finds the last slot that a token left. Serial numbers are not unique, so the label or the node must match too.
 func lastSlotOf(s *cluster.State, me string, n NewSlot) (last cluster.Slot, token cluster.FormerToken, known bool) {
 	for _, slot := range remembering(s) {
 		t, left := formerToken(slot, n.Module, n.Serial)
@@ -227,7 +228,8 @@ func removedNote(s *cluster.State, n NewSlot) string {
 	if there || !slices.ContainsFunc(remembering(s), func(slot cluster.Slot) bool { return slot.Label == n.Label }) {
 		return ""
 	}
-	return fmt.Sprintf("An earlier slot %s was removed. Its guards apply again only if its keys come back: on one of its tokens, from a backup or from escrow.", n.Label)
+	return fmt.Sprintf("An earlier slot %s was removed. Its guards apply again only if its keys come back: "+
+		"on one of its tokens, from a backup or from escrow.", n.Label)
 }
 
 // rememberedOf names what the cluster remembers when a node leaves a slot. Of a slot that guards nothing, it remembers nothing.
@@ -241,13 +243,14 @@ func rememberedOf(s *cluster.State, me, label string) []string {
 	switch {
 	case len(slot.Seats) > 1:
 		return guards
-	case len(s.Keys[label][me].Keys)+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 && seat.Mode == cluster.Generated && seat.Level <= cluster.LevelSoftware:
+	case len(s.Keys[label][me].Keys)+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 &&
+		seat.Mode == cluster.Generated && seat.Level <= cluster.LevelSoftware:
 		return nil
 	}
 	return append(guards, SlotGuards(slot.Partition, slot.Sync)...)
 }
 
-// Memory says what the cluster remembers of the token; empty if nothing.
+// Memory describes what the cluster remembers of the token, or returns "".
 func (l Leaving) Memory() string {
 	if len(l.Remembered) == 0 {
 		return ""
@@ -255,7 +258,7 @@ func (l Leaving) Memory() string {
 	return "The cluster remembers these guards, and they apply again if the token or its keys come back: " + coverage.ListOf(l.Remembered) + "."
 }
 
-// Resumed says which guards a slot has now, if the token of a node or its keys were in a slot before; empty otherwise.
+// Resumed describes the current guards of a slot if a node's token or its keys were in a slot before, or returns "".
 func Resumed(s *cluster.State, label, node string) string {
 	slot := s.Slots[label]
 	seat := slot.Seats[node]

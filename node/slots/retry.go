@@ -11,8 +11,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// RetryCode is TryCode, also for a code that the token has refused. A locked token refuses the right code, and in generated mode
-// nobody could enter it. If the token accepts the code, the slot opens. If not, that may have used up an attempt.
+// RetryCode is like TryCode, but also tries a refused code: a locked token refuses the right code, and in generated mode nobody
+// could enter it. If the token accepts the code, the slot opens. If not, that may have used up an attempt.
 func (s *changer) RetryCode(ctx context.Context, actor cluster.Actor, label string) error {
 	t, unlock, err := s.lock(label)
 	if err != nil {
@@ -32,8 +32,8 @@ func (s *changer) RetryCode(ctx context.Context, actor cluster.Actor, label stri
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.retry(ctx, t, actor) })
 }
 
-// retry tries the stored code or, after a change that was cut off, both. They count as refused until one is accepted, so a crash
-// causes no further attempt. The caller holds t.changing.
+// retry tries the stored code, or both after an interrupted change. They count as refused until one is accepted, so a crash causes
+// no further attempt. The caller holds t.changing.
 func (s *changer) retry(ctx context.Context, t *seat, actor cluster.Actor) (err error) {
 	rec := s.recordOf(t)
 	for _, sealed := range [][]byte{rec.Pending, rec.Code} {
@@ -43,7 +43,7 @@ func (s *changer) retry(ctx context.Context, t *seat, actor cluster.Actor) (err 
 		if err = s.reopen(ctx, t, sealed, actor); err == nil {
 			s.settle(t, sealed)
 			err = s.update(t, func() { t.rec.Refused = false })
-			s.report(ctx, t) // at once, because people look at the result
+			s.report(ctx, t) // now, because the user is waiting for the result
 			return err
 		}
 		if !errors.Is(err, hsm.WrongCode) {

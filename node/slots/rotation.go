@@ -15,14 +15,14 @@ import (
 
 const (
 	tryEvery    = 24 * time.Hour // how often stored codes are tried
-	restAfter   = time.Hour      // after a scheduled change that did not work
-	tendEvery   = time.Minute    // how often the node looks whether something is due
+	restAfter   = time.Hour      // after a scheduled change has failed
+	tendEvery   = time.Minute    // how often the node checks what is due
 	mostJitter  = 24 * time.Hour
-	jitterParts = 10 // of the time between two changes, one part at most
+	jitterParts = 10 // the jitter is at most the rotation interval divided by this
 )
 
-// Rotate replaces the generated code of a slot by another one. Applications that get the code from the
-// node are told; sessions that others have opened go on with most modules, and break with some.
+// Rotate replaces the generated code of a slot, and notifies the applications that get it from the node. Open sessions of other
+// programs survive with most modules, but not with all.
 func (s *changer) Rotate(ctx context.Context, actor cluster.Actor, label string) error {
 	t, unlock, err := s.lockCode(label)
 	if err != nil {
@@ -32,7 +32,8 @@ func (s *changer) Rotate(ctx context.Context, actor cluster.Actor, label string)
 	if err := s.mayRotate(t); err != nil {
 		return err
 	}
-	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}, func() error { return s.rotate(ctx, t) })
+	act := acts.Act{Actor: actor, Permission: cluster.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	return s.h.Acts.Do(ctx, act, func() error { return s.rotate(ctx, t) })
 }
 
 // mayRotate refuses a change that would fail, or disturb work on the slot.
@@ -72,8 +73,7 @@ func (s *changer) rotate(ctx context.Context, t *seat) error {
 	return err
 }
 
-// TryCode tries the stored code of a slot on its token, once, as the next start of the node would. So a
-// code that another program has changed is found out before a restart leaves the slot closed.
+// TryCode tries the stored code of a slot once, to detect a change by another program before a restart leaves the slot closed.
 func (s *changer) TryCode(ctx context.Context, actor cluster.Actor, label string) error {
 	t, unlock, err := s.lock(label)
 	if err != nil {
@@ -87,7 +87,8 @@ func (s *changer) TryCode(ctx context.Context, actor cluster.Actor, label string
 	case rec.Refused:
 		return acts.Refuse("slot %q: %s", label, refusedReason)
 	}
-	return s.h.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}, func() error { return s.tryStored(ctx, t) })
+	act := acts.Act{Actor: actor, Permission: cluster.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	return s.h.Acts.DoLocally(ctx, act, func() error { return s.tryStored(ctx, t) })
 }
 
 // tryStored tries the stored code. The caller holds t.changing.
@@ -112,7 +113,7 @@ func (s *changer) tryStored(ctx context.Context, t *seat) error {
 	return fmt.Errorf("the stored code of slot %q could not be tested: %w", rec.Slot, err)
 }
 
-// SetRotation says after how many days the nodes replace the generated codes of a slot; 0 is never.
+// SetRotation sets the days after which nodes replace the generated codes of a slot; 0 means never.
 func (s *changer) SetRotation(ctx context.Context, actor cluster.Actor, label string, days int) error {
 	slot := s.h.State().Slots[label]
 	if same := coverage.SameTokens(slot); days > 0 && len(same) > 0 && len(same) == len(slot.Seats) {
@@ -123,8 +124,7 @@ func (s *changer) SetRotation(ctx context.Context, actor cluster.Actor, label st
 	return err
 }
 
-// Tend tries stored codes once a day, replaces generated ones when their time has come, and wipes those that custodians have
-// not come for.
+// Tend tries stored codes daily, rotates generated codes that are due, and wipes expired codes that were kept for custodians.
 func (s *changer) Tend(ctx context.Context) {
 	tick := time.NewTicker(tendEvery)
 	defer tick.Stop()
@@ -162,7 +162,7 @@ func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 	}
 }
 
-// rotateBySchedule changes a code in the node's own name. What does not work now is tried again later.
+// rotateBySchedule rotates a code as the node itself. A failure is retried after restAfter.
 func (s *changer) rotateBySchedule(ctx context.Context, label string, now time.Time) {
 	s.mu.Lock()
 	t := s.seats[label]
@@ -179,10 +179,9 @@ func (s *changer) rotateBySchedule(ctx context.Context, label string, now time.T
 	}
 }
 
-// RotationDue is when a node replaces the generated code of its seat in a slot; zero: never. Each node is a
-// little early, by a part that its name and the slot's label decide: so no code gets older than its slot
-// allows, and the nodes of a cluster do not all change theirs, and restart their applications, at once. For
-// the same reason codes that are too old already when the schedule is made are replaced one after another.
+// RotationDue returns when a node rotates its generated code in a slot, or zero for never. Each node is early by a jitter derived
+// from its name and the label, so that no code exceeds its age and the nodes do not all restart their applications at once. The
+// jitter also staggers codes that are already too old when the schedule is set.
 func RotationDue(slot cluster.Slot, seat cluster.Seat) time.Time {
 	every := time.Duration(slot.RotateEvery) * 24 * time.Hour
 	if every <= 0 || seat.Mode != cluster.Generated {

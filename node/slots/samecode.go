@@ -15,8 +15,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A token that several nodes see has one code for all of them. So people keep it, and enter a new one on each node: a code
-// that one node makes by itself would lock the others out, and an old one that they go on trying may lock the token for all.
+// A token that several nodes see has one code, so users keep it and enter a new one on each node. A code that one node generates
+// would lock the others out, and their tries of the old one could lock the token for all.
 
 // sameHere lists the other nodes that see the token of this node in a slot. The caller holds mu.
 func (s *table) sameHere(slot cluster.Slot) []string {
@@ -29,19 +29,20 @@ func (s *table) sameHere(slot cluster.Slot) []string {
 	return same.Others(s.h.Name())
 }
 
-// sharers is sameHere for those who do not hold mu.
+// sharers is sameHere for callers that do not hold mu.
 func (s *table) sharers(slot cluster.Slot) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sameHere(slot)
 }
 
-// OwnCode refuses a code that one node alone gets, where others see its token.
+// OwnCode refuses a code that only node would have, if others see the same token.
 func OwnCode(slot, node string, others []string) error {
 	if len(others) == 0 {
 		return nil
 	}
-	return acts.Refuse("%s the same token as %s in slot %q, and a code that only %s gets would lock %s out. Use manual mode, and enter the code on each of these nodes",
+	return acts.Refuse("%s the same token as %s in slot %q, and a code that only %s gets would lock %s out. "+
+		"Use manual mode, and enter the code on each of these nodes",
 		coverage.SeeWord(others, "sees", "see"), node, slot, node, coverage.ListOf(others))
 }
 
@@ -50,7 +51,7 @@ func (s *changer) mayGenerate(label string) error {
 	return OwnCode(label, s.h.Name(), s.sharers(s.h.State().Slots[label]))
 }
 
-// mayAdopt is mayGenerate for a token that is open, and is just being taken into a slot.
+// mayAdopt is mayGenerate for an open token that is being adopted.
 func (s *Slots) mayAdopt(ctx context.Context, token *hsm.Token, label string) error {
 	keys, err := tokens.TransportKeys(ctx, token)
 	if err != nil || len(keys) == 0 {
@@ -64,8 +65,7 @@ func (s *Slots) mayAdopt(ctx context.Context, token *hsm.Token, label string) er
 	return OwnCode(label, me, slices.Sorted(maps.Keys(seats)))
 }
 
-// changedOn finds a node among those that see the token of a seat, too, on which its code was changed after the seat was last
-// opened or got a code itself.
+// changedOn returns the node among others that last changed the token's code, if that was after this seat last opened or changed it.
 func changedOn(slot cluster.Slot, others []string, rec seatRecord) (node string, at time.Time) {
 	at = coverage.Latest(rec.Opened, rec.CodeSince, rec.Heard)
 	for _, other := range others {
@@ -76,7 +76,7 @@ func changedOn(slot cluster.Slot, others []string, rec seatRecord) (node string,
 	return node, at
 }
 
-// heard is the last change of the code of this node's token in a slot that the cluster knows of from other nodes.
+// heard returns the time of the last recorded code change by another node that sees the same token.
 func (s *opener) heard(label string) (at time.Time) {
 	slot := s.h.State().Slots[label]
 	for _, other := range s.sharers(slot) {
@@ -85,9 +85,8 @@ func (s *opener) heard(label string) (at time.Time) {
 	return at
 }
 
-// followChange closes a seat whose token has got another code on another node. So nothing here tries the old one again:
-// neither the module when it is started anew, nor applications that get the code from this node. The caller holds
-// t.changing.
+// followChange closes a seat whose code was changed on another node, so that neither a restarted module nor the applications that
+// get the code from this node try the old one. The caller holds t.changing.
 func (s *opener) followChange(ctx context.Context, t *seat) {
 	rec := s.recordOf(t)
 	slot := s.h.State().Slots[rec.Slot]
@@ -97,7 +96,7 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 	}
 	if err := s.update(t, func() {
 		since := t.rec.CodeSince
-		t.rec.set(cluster.Manual, nil) // what is stored opens nothing any more
+		t.rec.set(cluster.Manual, nil) // the stored code is obsolete
 		t.rec.CodeSince, t.rec.Heard, t.rec.ChangedOn = since, at, node
 		rec = t.rec
 	}); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A SeatSecret is the token of a slot as backups have it. Code is there where the node alone has it.
+// A Secret describes the token of a slot in a backup. Code is set if the node stores it.
 type Secret struct {
 	Slot    string `json:"slot"`
 	Module  string `json:"module"`
@@ -17,18 +17,19 @@ type Secret struct {
 	Label   string `json:"label"`
 	Mode    string `json:"mode"`
 	Code    []byte `json:"code,omitempty"`
-	Pending []byte `json:"pending,omitempty"` // the code that it may have instead: a change was cut off
+	Pending []byte `json:"pending,omitempty"` // the code that it may have instead, after an interrupted change
 	MinCode int    `json:"minCode"`
 	MaxCode int    `json:"maxCode"`
 
 	Generation int `json:"generation,omitempty"` // of the shared code
 }
 
-// Secrets are the tokens of this node, in the order of their slots. The caller clears the codes.
+// Secrets returns the tokens of this node, sorted by slot. The caller clears the codes.
 func (s *table) Secrets() ([]Secret, error) {
 	list := []Secret{}
 	for _, r := range s.records() {
-		one := Secret{Slot: r.Slot, Module: r.Module, Serial: r.Serial, Label: r.Label, Mode: r.Mode, MinCode: r.MinCode, MaxCode: r.MaxCode, Generation: r.Generation}
+		one := Secret{Slot: r.Slot, Module: r.Module, Serial: r.Serial, Label: r.Label, Mode: r.Mode,
+			MinCode: r.MinCode, MaxCode: r.MaxCode, Generation: r.Generation}
 		var err error
 		for _, c := range []struct {
 			sealed []byte
@@ -38,7 +39,7 @@ func (s *table) Secrets() ([]Secret, error) {
 				continue
 			}
 			if *c.to, err = s.unsealCode(&r, c.sealed); err != nil {
-				return append(list, one), err // what is open already is cleared, too
+				return append(list, one), err // so that the caller also clears what is already unsealed
 			}
 		}
 		list = append(list, one)
@@ -46,7 +47,7 @@ func (s *table) Secrets() ([]Secret, error) {
 	return list, nil
 }
 
-// records are what the node has stored of its slots, in the order of their labels.
+// records returns the records of this node's slots, sorted by label.
 func (s *table) records() []seatRecord {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,10 +58,10 @@ func (s *table) records() []seatRecord {
 	return list
 }
 
-// Record is what a node stores of the token, with the codes sealed by its key.
+// Record returns the stored form of the token, with its codes sealed by key.
 func (s Secret) Record(node string, key Sealer) (json.RawMessage, error) {
-	seat := seatRecord{Slot: s.Slot, Module: s.Module, Serial: s.Serial, Label: s.Label, Mode: s.Mode, MinCode: s.MinCode, MaxCode: s.MaxCode, Generation: s.Generation, Told: true,
-		By: cluster.Actor{Kind: cluster.ByNode, Name: node}}
+	seat := seatRecord{Slot: s.Slot, Module: s.Module, Serial: s.Serial, Label: s.Label, Mode: s.Mode, MinCode: s.MinCode, MaxCode: s.MaxCode,
+		Generation: s.Generation, Told: true, By: cluster.Actor{Kind: cluster.ByNode, Name: node}}
 	var err error
 	for _, c := range []struct {
 		plain []byte

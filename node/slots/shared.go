@@ -21,8 +21,8 @@ type SharedCode struct {
 
 func (c SharedCode) of(rec seatRecord) ([]byte, error) { return c.Derive(rec.MinCode, rec.MaxCode) }
 
-// OpenShared opens a slot whose code so many custodians have rebuilt, of which the last entered the passphrase at a time. After
-// a crash while the token got another code there are two, the newer first; each is tried once.
+// OpenShared opens a slot with a code that custodians have rebuilt. entered is the time of the last passphrase. After a crash during
+// a change, codes has two entries, the newer first; each is tried once.
 func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label string, custodians int, codes []SharedCode, entered time.Time) error {
 	t, unlock, err := s.lock(label)
 	if err != nil {
@@ -36,7 +36,8 @@ func (s *sharer) OpenShared(ctx context.Context, actor cluster.Actor, label stri
 		return acts.Refuse("slot %q is already open on node %s", label, s.h.Name())
 	}
 	detail := fmt.Sprintf("node %s, by %d custodians", s.h.Name(), custodians)
-	return s.h.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
+	return s.h.Acts.DoLocally(ctx, act, func() error {
 		for i, c := range codes {
 			code, err := c.of(rec)
 			if err != nil {
@@ -66,15 +67,15 @@ func (s *sharer) settleShared(t *seat, generation int) error {
 	return s.update(t, func() {
 		since, had := t.rec.CodeSince, t.rec.Mode == cluster.Shared && t.rec.Generation == generation
 		t.rec.share(generation)
-		if had { // a change that was under way has come to nothing
+		if had { // an interrupted change did not take effect
 			t.rec.CodeSince = since
 		}
 		t.forgetPrepared()
 	})
 }
 
-// SwitchShared gives the token the code of a split, which has to be the newest: from the code that the node keeps, one that
-// somebody has entered for this, or the shared one of an older generation. codes are the new one and, if there is one, the old.
+// SwitchShared sets the code of the newest split, p, on the token. The current code is the stored one, one entered with Prepare, or
+// that of an older generation. codes holds the new code, followed by the older one in the last case.
 func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label string, p cluster.Split, codes []SharedCode) error {
 	t, unlock, err := s.lock(label)
 	if err != nil {
@@ -115,9 +116,8 @@ func (s *sharer) SwitchShared(ctx context.Context, actor cluster.Actor, label st
 	})
 }
 
-// toShared gives the token a shared code. The cluster hears of it before, so that the split is kept; the
-// node writes it down before, so that after a crash it knows what the token may have. The caller holds
-// t.changing.
+// toShared sets a shared code on the token. It first reports the generation, so that the cluster keeps the split, and stores it, so
+// that the node knows after a crash which code the token may have. The caller holds t.changing.
 func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, code []byte) error {
 	s.mu.Lock()
 	rec, state, reason := t.rec, t.state, t.reason
@@ -130,7 +130,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 	}
 	s.h.Fault("shared: next stored")
 	if err := s.setCode(ctx, t, old, code); err != nil {
-		if refused := acts.IsRefusal(err); refused { // the token has the old one for sure
+		if refused := acts.IsRefusal(err); refused { // the token certainly has the old one
 			s.update(t, func() { t.rec.Next = 0 })
 		}
 		return err
@@ -146,8 +146,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p cluster.Split, old, co
 	return s.tell(ctx, t)
 }
 
-// LeaveShared gives the token a code of its own again: one that the node makes, or one that people chose. now is the code that
-// it has, which so many custodians have rebuilt.
+// LeaveShared switches a shared token to a generated or manual code. now is the current code, which custodians have rebuilt.
 func (s *sharer) LeaveShared(ctx context.Context, actor cluster.Actor, label string, custodians int, now SharedCode, mode string, code []byte) error {
 	t, unlock, err := s.lock(label)
 	if err != nil {
@@ -171,8 +170,7 @@ func (s *sharer) LeaveShared(ctx context.Context, actor cluster.Actor, label str
 	})
 }
 
-// MayLeaveShared refuses a mode that the token of a shared slot cannot have, or a code that it does not take. It returns the
-// generation of the code that the token has.
+// MayLeaveShared validates the new mode and code for LeaveShared, and returns the generation of the current code.
 func (s *sharer) MayLeaveShared(label, mode string, code []byte) (generation int, err error) {
 	rec, err := s.record(label)
 	if err != nil {
@@ -192,7 +190,7 @@ func (s *sharer) MayLeaveShared(label, mode string, code []byte) (generation int
 	return rec.Generation, err
 }
 
-// AwaitShares is what the tokens of this node wait for from the custodians of their slots.
+// AwaitShares lists the shares that this node's tokens need from custodians.
 func (s *sharer) AwaitShares() (list []acts.ShareNeed) {
 	state := s.h.State()
 	s.mu.Lock()
@@ -203,7 +201,7 @@ func (s *sharer) AwaitShares() (list []acts.ShareNeed) {
 	return list
 }
 
-// needs is what a seat of this node needs. The caller holds table.mu.
+// needs lists the shares that a seat needs. The caller holds table.mu.
 func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 	var list []acts.ShareNeed
 	add := func(purpose string, generations ...int) {
@@ -211,7 +209,7 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 		for _, g := range generations {
 			p, ok := slot.Generation(g)
 			if !ok {
-				return // the cluster has not told this node of it yet, or forgot it
+				return // not replicated to this node yet, or already dropped
 			}
 			n.Splits = append(n.Splits, p.ID)
 		}
@@ -241,7 +239,7 @@ func (t *seat) needs(slot cluster.Slot, label, node string) []acts.ShareNeed {
 	return list
 }
 
-// forgetLate wipes the codes that custodians have not come for in time.
+// forgetLate wipes the prepared codes that have expired.
 func (s *table) forgetLate(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -252,11 +250,10 @@ func (s *table) forgetLate(now time.Time) {
 	}
 }
 
-// preparedLife is how long a code that somebody entered is kept for custodians to come.
+// preparedLife bounds how long an entered code is kept for custodians.
 const preparedLife = time.Hour
 
-// Prepare keeps the present code of a manual slot in memory, for at most an hour, so that its custodians
-// can replace it. The token, or what the node has open, says whether it is right.
+// Prepare verifies the current code of a manual slot and keeps it in memory for up to an hour, so that custodians can replace it.
 func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string, code []byte) error {
 	defer clear(code)
 	t, unlock, err := s.lock(label)
@@ -278,7 +275,8 @@ func (s *sharer) Prepare(ctx context.Context, actor cluster.Actor, label string,
 	if err != nil {
 		return err
 	}
-	return s.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	return s.h.Acts.Do(ctx, act, func() error {
 		if held, same := mod.Token(rec.Serial).Holds(code); held && !same {
 			return acts.Refuse("that is not the code with which slot %q was opened; it was not tried on the token", label)
 		} else if !held {

@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/node/apps"
 )
 
-// Withheld says why an application does not get the code of a slot now; empty: it does.
+// Withheld returns why an application does not get the code of a slot now, or "" if it does.
 func (s *table) Withheld(app cluster.App, label string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -23,8 +23,8 @@ func (s *table) Withheld(app cluster.App, label string) string {
 	return ""
 }
 
-// Comes reports whether the code of a slot will be there in a moment without anybody's doing, as after a
-// start of this program: a file from before then stays, so that applications need not know of it.
+// Comes reports whether a slot is about to open automatically, as after a restart. An existing code file then stays, so that
+// applications do not notice.
 func (s *table) Comes(label string) bool {
 	if !s.h.Removed().IsZero() {
 		return false
@@ -35,7 +35,7 @@ func (s *table) Comes(label string) bool {
 	return t != nil && t.rec.opensAlone() && !t.open && !t.rec.Refused && !t.rec.Leaving
 }
 
-// Code takes the code of an open slot from where the module holds it. The caller clears it.
+// Code returns the code of an open slot from its module. The caller clears it.
 func (s *table) Code(label string) ([]byte, error) {
 	s.mu.Lock()
 	t := s.seats[label]
@@ -43,7 +43,7 @@ func (s *table) Code(label string) ([]byte, error) {
 	if t == nil {
 		return nil, s.absent(label)
 	}
-	t.changing.Lock() // a change of the code or the mode goes on to its end first
+	t.changing.Lock() // wait for a change of code or mode
 	defer t.changing.Unlock()
 	rec := s.recordOf(t)
 	mod, err := s.around.Module(rec.Module)
@@ -57,7 +57,7 @@ func (s *table) Code(label string) ([]byte, error) {
 	return code, nil
 }
 
-// Opened reports whether this node has a token in a slot, and whether somebody has opened it.
+// Opened reports whether this node has a token in a slot, and whether it is logged in.
 func (s *table) Opened(label string) (there, open bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,7 +65,7 @@ func (s *table) Opened(label string) (there, open bool) {
 	return there, there && t.open
 }
 
-// TokenLabel is what the token of a slot is called on this node, by which programs find it.
+// TokenLabel returns the label by which programs find the token of a slot on this node.
 func (s *table) TokenLabel(slot string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,4 +1,4 @@
-// Package slots is what a node does with its tokens: it creates slots, opens them, and keeps and changes their codes.
+// Package slots manages a node's tokens: it creates and opens slots, and stores and changes their codes.
 package slots
 
 import (
@@ -19,12 +19,12 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// Slots are the places for keys on this node: each a token, opened with its authentication code. Slots itself creates and removes
-// them. The rest is in parts, of which each uses only those that stand before it here.
+// Slots manages this node's tokens. It creates and removes slots itself, and embeds the layers below, each of which uses only those
+// declared before it.
 type Slots struct{ sharer }
 
 type (
-	// A recordStore is what the node has stored of its tokens, also of those whose slots were removed.
+	// A recordStore stores the records of tokens, including those of removed slots.
 	recordStore struct {
 		h      *acts.Host
 		sealer Sealer
@@ -34,7 +34,7 @@ type (
 		left    map[string]seatRecord // by token: of slots that were removed from this node
 	}
 
-	// A table has the tokens of this node as they run.
+	// A table holds the runtime state of this node's tokens.
 	table struct {
 		recordStore
 		around Around
@@ -42,12 +42,12 @@ type (
 
 		mu         sync.Mutex
 		seats      map[string]*seat                // by slot label
-		unfinished []seatRecord                    // nobody knows whether their tokens were made
+		unfinished []seatRecord                    // it is unknown whether their tokens were created
 		same       map[string]coverage.KnownTokens // by slot label
 		seen       map[string][]string             // by token that is in no slot: see seenOn
 	}
 
-	// A reporter tells the cluster.
+	// A reporter sends that state to the cluster.
 	reporter struct {
 		table
 		telling sync.Mutex // see tellLeft
@@ -63,28 +63,28 @@ type (
 	sharer struct{ changer }
 )
 
-// A seat is this node's token in a slot, as it runs.
+// A seat holds the runtime state of this node's token in a slot.
 type seat struct {
 	changing  sync.Mutex // one change of code, mode or activation at a time
-	reporting sync.Mutex // one word to the cluster at a time
+	reporting sync.Mutex // one report to the cluster at a time
 
 	// Guarded by table.mu.
 	rec       seatRecord
 	state     cluster.SeatState
 	reason    string
-	open      bool // somebody logged in; the module keeps the token open through its restarts
+	open      bool // logged in; the module keeps the token open across its restarts
 	stale     bool // while a code is pending: the token has refused the one before it
-	emptied   bool // another program has initialized the token again, as it seems: see openAnew
+	emptied   bool // another program seems to have initialized the token: see openAnew
 	since     time.Time
 	by        string    // who opened it
 	changes   int       // of the code, since the node started
 	stated    stated    // the statement of its receiver keys, as it was last verified
 	statedRSA stated    // the same for RSA
-	attested  time.Time // when the statement of its receiver keys was last looked at, by Config.Now
-	resting   time.Time // a scheduled change that failed is not tried again before
+	attested  time.Time // when that statement was last checked, by Config.Now
+	resting   time.Time // earliest retry of a failed scheduled change
 
 	present      []byte    // the code of a manual slot, kept for its custodians to replace it
-	presentUntil time.Time // and wiped then
+	presentUntil time.Time // when that code is wiped
 }
 
 // New reads which slots the node has. They open once Follow runs.
@@ -148,9 +148,9 @@ type View struct {
 	Node   string            `json:"node"`
 	Module string            `json:"module"` // the name of the PKCS#11 module
 	Serial string            `json:"serial"` // the serial number of the token
-	Mode   string            `json:"mode"`   // who has the code: the node (cluster.Generated), people (cluster.Manual) or custodians (cluster.Shared)
+	Mode   string            `json:"mode"`   // who has the code: the node (cluster.Generated), users (cluster.Manual) or custodians (cluster.Shared)
 	State  cluster.SeatState `json:"state"`
-	Reason string            `json:"reason,omitempty"`    // why it is in this state, for people
+	Reason string            `json:"reason,omitempty"`    // why it is in this state
 	Since  time.Time         `json:"since"`               // when the slot was opened, if it is open
 	By     string            `json:"by,omitempty"`        // who opened it
 	Keys   int               `json:"keys"`                // the number of keys on the token, as of Listed
@@ -184,9 +184,13 @@ func (s *table) Here() []View {
 		if t.state == cluster.Active && !t.rec.Opened.IsZero() {
 			since, by = t.rec.Opened, t.rec.OpenedBy
 		}
-		list = append(list, View{Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module), Label: label, Node: s.h.Name(), Module: t.rec.Module, Serial: t.rec.Serial, Mode: t.rec.Mode,
-			State: t.state, Reason: t.reason, Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
-			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameHere(state.Slots[label])...), CodeFacts: t.rec.facts()})
+		list = append(list, View{
+			Label: label, Node: s.h.Name(), Module: t.rec.Module, Serial: t.rec.Serial, Mode: t.rec.Mode, State: t.state, Reason: t.reason,
+			Since: since, By: by, Keys: len(inv.Keys), Loose: inv.Loose, Listed: inv.Reported, Min: t.rec.MinCode, Max: t.rec.MaxCode,
+			Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module),
+			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.rec.facts(),
+			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: cluster.ListOf(s.sameHere(state.Slots[label])...),
+		})
 	}
 	return list
 }
@@ -203,7 +207,7 @@ func (s *table) One(label string) (View, error) {
 
 func (s *recordStore) absent(label string) error { return s.h.NoSlot(label) }
 
-// lock finds a seat and keeps other changes away from it.
+// lock locks the seat of a slot against other changes, and returns it with the function that unlocks it.
 func (s *table) lock(label string) (*seat, func(), error) {
 	s.mu.Lock()
 	t := s.seats[label]
@@ -211,8 +215,8 @@ func (s *table) lock(label string) (*seat, func(), error) {
 	if t == nil {
 		return nil, nil, s.absent(label)
 	}
-	for patience := time.Now().Add(lockPatience); !t.changing.TryLock(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(patience) {
+	for deadline := time.Now().Add(lockPatience); !t.changing.TryLock(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
 			return nil, nil, acts.Refuse("somebody else is changing slot %q: try again in a moment", label)
 		}
 	}
@@ -220,25 +224,24 @@ func (s *table) lock(label string) (*seat, func(), error) {
 		t.changing.Unlock()
 		return nil, nil, s.absent(label)
 	}
-	return t, func() { t.changing.Unlock(); s.Nudge() }, nil // what changed is reported once it is let go
+	return t, func() { t.changing.Unlock(); s.Nudge() }, nil // changes are reported after unlocking
 }
 
-// has reports whether a seat is still one of this node: its slot may have been removed in the meantime.
+// has reports whether t is still a seat of this node: its slot may have been removed.
 func (s *table) has(t *seat) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.seats[t.rec.Slot] == t
 }
 
-// recordOf is what the node has stored of a seat.
 func (s *table) recordOf(t *seat) seatRecord {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return t.rec
 }
 
-// lockCode is lock for whoever brings the present code. When somebody else has changed it during the wait,
-// the token would refuse what was right a moment ago, and count a wrong try.
+// lockCode is lock for callers that bring the current code. It fails if the code changed during the wait, because the token would
+// count a wrong try.
 func (s *table) lockCode(label string) (*seat, func(), error) {
 	s.mu.Lock()
 	before := 0
@@ -260,10 +263,9 @@ func (s *table) lockCode(label string) (*seat, func(), error) {
 	return t, unlock, nil
 }
 
-// lockPatience is how long a change of a slot waits for another one: a login takes less.
+// lockPatience bounds the wait for another change of a slot. A login takes less.
 const lockPatience = 2 * time.Second
 
-// record is what the node has stored of a slot.
 func (s *table) record(label string) (seatRecord, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -273,7 +275,7 @@ func (s *table) record(label string) (seatRecord, error) {
 	return seatRecord{}, s.absent(label)
 }
 
-// Module is the module that shows the token of a slot.
+// Module returns the module of a slot's token.
 func (s *table) Module(label string) (*hsm.Module, error) {
 	rec, err := s.record(label)
 	if err != nil {
@@ -308,7 +310,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	return mod.Token(rec.Serial), nil
 }
 
-// limits finds what codes the token will take, and checks the given one.
+// limits finds the token for a new seat, stores its code lengths in rec, and checks the given code.
 func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n NewSlot) error {
 	info, err := mod.Info(ctx)
 	if err != nil {
@@ -319,7 +321,8 @@ func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n 
 			if why := s.unopenable(NewSlot{Label: n.Label, Module: mod.Name(), Serial: t.Serial}); why != "" {
 				return acts.Refuse("module %s already has a token %q. The %s", mod.Name(), t.Label, why)
 			}
-			return acts.Refuse("module %s already has a token %q (serial %s): use that one, or choose another label. If nobody has its code, delete it with the HSM's own tool", mod.Name(), t.Label, t.Serial)
+			return acts.Refuse("module %s already has a token %q (serial %s): use that one, or choose another label. "+
+				"If nobody has its code, delete it with the HSM's own tool", mod.Name(), t.Label, t.Serial)
 		}
 	}
 	if n.Serial != "" {
@@ -361,8 +364,7 @@ func (s *Slots) limits(ctx context.Context, mod *hsm.Module, rec *seatRecord, n 
 	return nil
 }
 
-// initialize makes a token. What is to become of it is stored before, so that a node which stops in
-// between finds it again.
+// initialize creates a token. It stores the record first, so that the node finds the token after a crash.
 func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord, code []byte) error {
 	code = bytes.Clone(code)
 	defer func() { clear(code) }()
@@ -385,7 +387,7 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 	}
 	made, err := mod.InitToken(ctx, rec.Slot, officer, bytes.Clone(code))
 	if made.Serial == "" {
-		// It may have been made all the same, and shows in a new child only.
+		// The token may exist anyway, and be visible only after the module restarts.
 		if errors.Is(err, hsm.Timeout) || errors.Is(err, hsm.Down) || mod.Restart(ctx) == nil {
 			s.mu.Lock()
 			s.unfinished = append(s.unfinished, rec)
@@ -399,7 +401,7 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 	return s.begin(ctx, mod, rec, code)
 }
 
-// begin stores a new seat, opens it, and has the cluster told.
+// begin stores a new seat, opens it, and records it in the cluster.
 func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code []byte) error {
 	if err := s.storeSeat(rec); err != nil {
 		return err
@@ -422,19 +424,19 @@ func (s *Slots) begin(ctx context.Context, mod *hsm.Module, rec seatRecord, code
 	return nil
 }
 
-// tell makes the seat known to the cluster, in the name of who made it, or of the node where that person
-// may do so no more: the token is as it is.
+// tell records the seat in the cluster as its creator, or as the node if the creator has lost the right: the token exists anyway.
 func (s *reporter) tell(ctx context.Context, t *seat) error {
 	s.mu.Lock()
 	rec, state, reason := t.rec, t.state, t.reason
 	s.mu.Unlock()
-	if rec.Told { // and yet the cluster does not list it: it was taken out of its slot without this node
+	if rec.Told { // the cluster no longer lists it: it was removed from its slot without this node
 		rec.From = origins(s.h.State(), rec, nil)
 	}
 	put := &cluster.PutSeat{Slot: rec.Slot, Sync: rec.Sync, Seat: cluster.Seat{
 		From:   cluster.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
-		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next, CodeFacts: s.facts(rec), Wrapping: s.told(rec), Software: s.software(rec.Module), NoDestroy: s.noDestroy(rec.Module),
+		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
+		CodeFacts: s.facts(rec), Wrapping: s.told(rec), Software: s.software(rec.Module), NoDestroy: s.noDestroy(rec.Module),
 	}}
 	s.h.State().Spare(&put.Seat)
 	_, err := s.h.Cluster.Apply(ctx, put, rec.By)
@@ -456,8 +458,7 @@ func (s *table) update(t *seat, f func()) error {
 	return s.save(rec)
 }
 
-// IsOpen reports whether a slot of this node is open at this moment. What the cluster knows of that may be from before the
-// node was started.
+// IsOpen reports whether a slot of this node is open now. The replicated state may predate the last restart.
 func (s *table) IsOpen(label string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -465,7 +466,7 @@ func (s *table) IsOpen(label string) bool {
 	return t != nil && t.state == cluster.Active
 }
 
-// Active are the labels of this node's slots that are open.
+// Active returns the labels of this node's open slots.
 func (s *table) Active() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,24 +9,24 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// Around is what slots need of the node besides its Host.
+// Around holds the dependencies of Slots besides the Host.
 type Around struct {
-	Module      func(name string) (*hsm.Module, error) // the first one where name is empty
+	Module      func(name string) (*hsm.Module, error) // the first one if name is empty
 	Sealer      Sealer
 	Identity    Identity
 	Keys        Keys
-	Wrapping    func(ctx context.Context, module, serial string) cluster.Wrapping // how a token sends and opens keys
+	Wrapping    func(ctx context.Context, module, serial string) cluster.Wrapping // how a token wraps and unwraps keys
 	Changed     func()                                                            // a slot was opened or closed
-	CodeChanged func(ctx context.Context, slot string)                            // applications that get it have to be told
+	CodeChanged func(ctx context.Context, slot string)                            // notifies the applications that get the code
 }
 
-// A Sealer seals what is stored, with the key of the node.
+// A Sealer encrypts stored secrets with the node key.
 type Sealer interface {
 	Seal(name string, plain []byte) ([]byte, error)
 	Open(name string, sealed []byte) ([]byte, error)
 }
 
-// Identity signs what a token says of the keys that receive packages.
+// Identity signs the statements of receiver keys.
 type Identity interface {
 	Open() bool
 	Signer() (crypto.Signer, error)
@@ -34,8 +34,8 @@ type Identity interface {
 	IsOn(module, serial string) bool // whether a token has the keys of the node itself
 }
 
-// Keys are the keys on the tokens.
+// Keys gives access to the key inventory.
 type Keys interface {
-	Look(ctx context.Context, slot string) error // lists them now, and not with the next look
+	Look(ctx context.Context, slot string) error // lists the keys now
 	DropImports(ctx context.Context, slot string)
 }

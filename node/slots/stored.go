@@ -13,12 +13,11 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// refusedReason is what a generated slot says whose stored code the token does not take.
 const refusedReason = "the token refuses the stored code: another program has changed it, or the token is locked, as a TPM can be after power cuts. " +
 	"It is not tried again automatically: enter the current code, or unlock the token and try the stored code again"
 
-// refuse notes that the token did not take the stored code. While another code is pending, that one may be
-// right. It reports whether the record must be stored. The caller holds table.mu.
+// refuse records that the token refused the stored code; a pending code may still be right. It reports whether the record must be
+// stored. The caller holds table.mu.
 func (t *seat) refuse(err error) bool {
 	switch {
 	case !tokens.Refused(err):
@@ -36,7 +35,7 @@ func (t *seat) refuse(err error) bool {
 	return true
 }
 
-// refuseStored is refuse for those who do not hold table.mu.
+// refuseStored is refuse for callers that do not hold table.mu.
 func (s *opener) refuseStored(t *seat, why error) {
 	s.mu.Lock()
 	changed, rec := t.refuse(why), t.rec
@@ -52,8 +51,8 @@ func (s *opener) refuseStored(t *seat, why error) {
 	s.Nudge()
 }
 
-// openStored opens a seat with what the node has stored, if there is something and it was not refused. It
-// also finds out which of two codes is right, after a change that was cut off. The caller holds t.changing.
+// openStored opens a seat with its stored code, unless that was refused. After an interrupted change it finds out which of the two
+// codes is right. The caller holds t.changing.
 func (s *opener) openStored(ctx context.Context, t *seat) {
 	s.mu.Lock()
 	rec, open, stale, known := t.rec, t.open, t.stale, t.reason
@@ -80,7 +79,7 @@ func (s *opener) openStored(ctx context.Context, t *seat) {
 		case err == nil:
 			s.settle(t, sealed)
 			return
-		case errors.Is(err, hsm.CodeLocked): // which of them was right cannot be told any more
+		case errors.Is(err, hsm.CodeLocked): // there is no way to find out which was right
 			if err := s.update(t, func() { t.rec.Refused = true }); err != nil {
 				s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
 			}
@@ -97,8 +96,8 @@ func (s *opener) openStored(ctx context.Context, t *seat) {
 	s.unsettled(t)
 }
 
-// settleOpen ends a change of which the answer did not come, at a token that is open all the same: the
-// module has opened it again since, so what it holds is right.
+// settleOpen resolves an unanswered code change on a token that is still open. The module has reopened it since, so the code that
+// the module holds is right.
 func (s *opener) settleOpen(ctx context.Context, t *seat) {
 	rec := s.recordOf(t)
 	if rec.Pending == nil && !rec.Leaving && rec.Next == 0 {
@@ -127,7 +126,7 @@ func (s *opener) settleOpen(ctx context.Context, t *seat) {
 			return
 		}
 	}
-	if open, _ := mod.Token(rec.Serial).Holds(nil); open && rec.Code == nil && rec.Pending != nil { // with the code that people know
+	if open, _ := mod.Token(rec.Serial).Holds(nil); open && rec.Code == nil && rec.Pending != nil { // opened with the manual code
 		if err := s.update(t, func() { t.rec.Pending = nil }); err != nil {
 			s.h.Log.Error("a slot's record cannot be stored", "slot", rec.Slot, "error", err)
 		}
@@ -172,7 +171,7 @@ func (s *opener) unsettled(t *seat) {
 			t.rec.Refused = true
 			t.state, t.reason = cluster.Down, refusedReason
 		case t.rec.Leaving || t.rec.Mode == cluster.Manual:
-			// The node stopped while people took the code over, or before a generated one was set.
+			// The node stopped during a switch to manual mode, or before a generated code was set.
 			since := t.rec.CodeSince
 			if t.rec.Leaving {
 				since = time.Now().UTC().Round(0)

@@ -11,9 +11,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// existing finds the token that is there already and that a slot is to take. Some HSMs give all tokens one label, so it need not be
-// the slot's; of several with one serial number it is the one that is called like the slot. Modules show what other programs have
-// created only after a restart, so there is one before a token counts as missing.
+// existing finds the existing token for a slot. Its label need not be the slot's, since some HSMs give all tokens one label; among
+// tokens with one serial number, the label decides. The module is restarted once before a token counts as missing, because it shows
+// tokens of other programs only then.
 func (s *Slots) existing(ctx context.Context, mod *hsm.Module, actor cluster.Actor, n NewSlot) (hsm.TokenInfo, error) {
 	for restarted := false; ; restarted = true {
 		info, err := mod.Info(ctx)
@@ -37,14 +37,15 @@ func (s *Slots) existing(ctx context.Context, mod *hsm.Module, actor cluster.Act
 			}
 			return t, acts.Refuse("module %s has no token with the serial number %s; \"keyferry hsm\" lists its tokens", mod.Name(), n.Serial)
 		}
-		reload := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label, Detail: "module " + mod.Name() + ", to find token " + n.Serial}
+		reload := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
+			Detail: "module " + mod.Name() + ", to find token " + n.Serial}
 		if err := s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) }); err != nil {
 			return t, err
 		}
 	}
 }
 
-// unused refuses a token that this node uses already, or that the cluster could not tell from one.
+// unused refuses a token that this node already uses, or that the cluster could not distinguish from one.
 func (s *Slots) unused(module, serial string) error {
 	if s.around.Identity.IsOn(module, serial) {
 		return acts.Refuse("token %s holds the identity of node %s, so applications must not use it: choose another token", serial, s.h.Name())
@@ -57,14 +58,15 @@ func (s *Slots) unused(module, serial string) error {
 		case t.rec.Module == module:
 			return acts.Refuse("token %s belongs to slot %q already", serial, label)
 		default:
-			return acts.Refuse("the token of slot %q in module %s has the same address, %s, and a node can use only one of them: give this token another label in its module's settings, or use it on another node", label, t.rec.Module, serial)
+			return acts.Refuse("the token of slot %q in module %s has the same address, %s, and a node can use only one of them: "+
+				"give this token another label in its module's settings, or use it on another node", label, t.rec.Module, serial)
 		}
 	}
 	return nil
 }
 
-// readdress tells tokens apart that have one address in the records of an older program. It went by serial numbers alone,
-// so codes went to the wrong one of them, and what was refused says nothing. It returns the records that it has changed.
+// readdress gives distinct addresses to tokens that an older version recorded under one serial number. It also clears Refused,
+// because their codes went to the wrong token. It returns the changed records.
 func readdress(records []seatRecord) (changed []seatRecord) {
 	was := slices.Clone(records)
 	for i := range records {

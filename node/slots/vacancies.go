@@ -8,8 +8,8 @@ import (
 
 // After a restore, a new token takes the place of a lost one: see cluster.Vacancy.
 
-// ProposedMode is the mode in which a node creates its token in a slot without a choice: that of the lost token whose place it takes, or
-// else the UsualMode. A token for custodians begins in manual mode.
+// ProposedMode returns the default mode of a node's new token: that of the lost token that it replaces, or else UsualMode. A token
+// for custodians begins in manual mode.
 func ProposedMode(slot cluster.Slot, node string, taken bool) string {
 	switch v, vacant := slot.Vacancy(node); {
 	case !vacant:
@@ -23,8 +23,7 @@ func ProposedMode(slot cluster.Slot, node string, taken bool) string {
 	return UsualMode(slot.Seats, taken)
 }
 
-// formerModule is the module of the token whose code this node has kept for a slot, or of the lost one whose place it takes, if this
-// node has a module of that name.
+// formerModule returns the module of the removed or lost token that a new seat continues, or "" if this node has no such module.
 func (s *Slots) formerModule(n NewSlot) string {
 	v, _ := s.h.State().Slots[n.Label].Vacancy(s.h.Name())
 	for _, r := range s.leftIn(n.Label) {
@@ -38,7 +37,7 @@ func (s *Slots) formerModule(n NewSlot) string {
 	return v.Module
 }
 
-// keepForCustodians keeps the first code of a new token at hand where the custodians of a lost one are to replace it.
+// keepForCustodians keeps the first code of a new token in memory if the custodians of a lost token are to replace it.
 func (s *Slots) keepForCustodians(t *seat, code []byte) {
 	if rec := s.recordOf(t); rec.Mode == cluster.Manual && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
 		s.mu.Lock()
@@ -47,7 +46,7 @@ func (s *Slots) keepForCustodians(t *seat, code []byte) {
 	}
 }
 
-// awaitsCustodians reports whether the token of a node takes part in its slot once the custodians of a lost one have given it their code.
+// awaitsCustodians reports whether a node's token waits for the custodians of a lost token to set their code.
 func awaitsCustodians(slot cluster.Slot, node string) bool {
 	v, _ := slot.Vacancy(node)
 	return v.Mode == cluster.Shared && slot.Due(node)
