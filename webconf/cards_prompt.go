@@ -44,7 +44,7 @@ type promptedCard struct {
 	Chosen bool
 }
 
-// Why says why the card cannot be used, or is empty.
+// Why returns the reason why the card cannot be used, or "".
 func (k promptedCard) Why() string {
 	if k.Refusal == nil {
 		return ""

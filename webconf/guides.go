@@ -9,7 +9,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// guideRoutes are public, because users need the guides most when they cannot log in or have no cluster yet.
+// guideRoutes returns public routes, because users need the guides most when they cannot log in or have no cluster yet.
 func guideRoutes() []route {
 	return []route{
 		{get, guides.Root, public, guidesPage, none},

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node"
 )
 
-// consoleTLS is TLS, with the certificate from files for the clients that ask for one of its names.
+// consoleTLS returns the console's TLS configuration, with the certificate from files for the clients that ask for one of its names.
 func (s *Server) consoleTLS() *tls.Config {
 	c := s.TLS()
 	own := c.GetConfigForClient

@@ -58,7 +58,7 @@ type unsavedOn struct {
 	Nodes situation.SomeNodes
 }
 
-// newSlotActionView is for a form that acts on this node if here is true, and otherwise on those that are selected.
+// newSlotActionView returns the view of a form that acts on this node if here is true, and otherwise on the selected nodes.
 func newSlotActionView(s *situation.Situation, label, action string, here bool, f *form) (slotActionView, error) {
 	facts, err := newSlotFacts(s, label)
 	if err != nil {
@@ -137,7 +137,7 @@ func (v slotActionView) selected() []string {
 	return names
 }
 
-// Named says how the code begins, as far as this node knows: the HSMs of a slot are mostly alike.
+// Named returns the kind of name that the code begins with, as far as this node knows: the HSMs of a slot are mostly alike.
 func (v slotActionView) Named() string { return namedSlot(v.s, v.Label) }
 
 // MinCode returns the length of the shortest code that all targets accept.
@@ -247,7 +247,7 @@ func testSlot(c *call) error {
 
 type slotTest struct{ modules.SlotTest }
 
-// Result says what the test has found, and what can be done about it.
+// Result describes the findings of the test, and the remedy.
 func (t slotTest) Result() string {
 	if len(t.Limits) == 0 {
 		return fmt.Sprintf("Private keys of slot %s can be copied to %s and from it.", t.Slot, t.Node)

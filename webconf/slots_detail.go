@@ -54,7 +54,7 @@ func (v slotFacts) TokenPath(node string) string { return v.s.PageOn(node, paths
 // Seat returns the cluster's record of a node's token.
 func (v slotFacts) Seat(node string) cluster.Seat { return v.Slot.Seats[node] }
 
-// Protection says what protects the codes that a node stores.
+// Protection describes the protection of the codes that a node stores.
 func (v slotFacts) Protection(node string) string {
 	return protectorWord(v.s.State.Nodes[node].Protector)
 }

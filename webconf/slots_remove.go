@@ -105,7 +105,7 @@ type forgetView struct {
 	Removed []removedSlot
 }
 
-// Copies says which copies of the keys stay.
+// Copies lists the copies of the keys that remain.
 func (v forgetView) Copies() []string {
 	var list []slots.Removed
 	for _, r := range v.Removed {

@@ -158,7 +158,7 @@ func (f frame) SlotTitle(label string) string {
 	return f.state.Slots[label].Title()
 }
 
-// KeyUse says what a key is for.
+// KeyUse returns the purpose of a key.
 func (f frame) KeyUse(slot, fingerprint string) string {
 	if f.state == nil {
 		return ""

@@ -132,7 +132,7 @@ func algorithmID(id OID, parameters ...[]byte) []byte {
 	return encode(asn1.SEQUENCE, append([][]byte{id.der()}, parameters...)...)
 }
 
-// pssSigning is RSA-PSS with a salt as long as the digest, which all programs accept.
+// pssSigning returns RSA-PSS with a salt as long as the digest, which all programs accept.
 func pssSigning(hash crypto.Hash) signing {
 	h := algorithmID(hashIDs[hash], derNull)
 	parameters := encode(asn1.SEQUENCE, encode(tagged(0), h), encode(tagged(1), algorithmID(mgf1, h)),

@@ -34,7 +34,7 @@ type Certificate struct {
 
 var errMalformed = errors.New("not a certificate in DER")
 
-// tagged is the tag [n] of an explicit or constructed value.
+// tagged returns the tag [n] of an explicit or constructed value.
 func tagged(n int) asn1.Tag { return asn1.Tag(n).ContextSpecific().Constructed() }
 
 // Parse reads a certificate in DER. The result refers to der.

@@ -160,7 +160,7 @@ func (s scheme) verifyRSA(key, digest, signature []byte) error {
 		bytes.Equal(m.FillBytes(make([]byte, size)), slices.Concat([]byte{0, 1}, bytes.Repeat([]byte{0xff}, padding), []byte{0}, info)), n)
 }
 
-// matchesPSS is EMSA-PSS-VERIFY (RFC 8017, section 9.1.2) for an encoded message m of a number of bits.
+// matchesPSS implements EMSA-PSS-VERIFY (RFC 8017, section 9.1.2) for an encoded message m of a number of bits.
 func (s scheme) matchesPSS(m *big.Int, bits int, digest []byte) bool {
 	size := (bits + 7) / 8
 	if m.BitLen() > bits || s.salt > size-len(digest)-2 {

@@ -112,7 +112,7 @@ func (v value) appendOctets(to []byte, depth int) []byte {
 // number reads an INTEGER as unsigned: some programs omit the zero byte before a high bit.
 func (v value) number() *big.Int { return new(big.Int).SetBytes(v.body) }
 
-// count is an INTEGER that is limited to 31 bits, or 0 for anything else.
+// count returns an INTEGER that is limited to 31 bits, or 0 for anything else.
 func (v value) count() int {
 	if v.tag != tagInteger {
 		return 0

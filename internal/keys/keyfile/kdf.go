@@ -71,7 +71,7 @@ func digestOf(oid string) (digest, error) {
 	return digest{}, unknown("hash", oid)
 }
 
-// cost is the work of hashing a number of times for each block of a key.
+// cost returns the work of hashing a number of times for each block of a key.
 func (d digest) cost(times int64) func(size int) int64 {
 	n := d.new().Size()
 	return func(size int) int64 { return d.work * times * int64((size+n-1)/n) }
@@ -153,7 +153,7 @@ func scryptKDF(salt []byte, n, r, p int) (kdf, error) {
 	}}, nil
 }
 
-// chainedKDF is PBKDF1 (RFC 8018) as OpenSSL extends it for PEM: each block also covers the one before.
+// chainedKDF implements PBKDF1 (RFC 8018) as OpenSSL extends it for PEM: each block also covers the one before.
 func chainedKDF(d digest, salt []byte, iterations int) kdf {
 	return kdf{cost: d.cost(int64(iterations)), derive: func(password []byte, size int) ([]byte, error) {
 		var key, block []byte
@@ -181,7 +181,7 @@ const (
 	forMAC = 3
 )
 
-// pkcs12KDF is RFC 7292, appendix B.2.
+// pkcs12KDF implements RFC 7292, appendix B.2.
 func pkcs12KDF(d digest, salt []byte, iterations int, purpose byte) kdf {
 	return kdf{bmp: true, cost: d.cost(int64(iterations + len(salt))), derive: func(password []byte, size int) ([]byte, error) {
 		h := d.new()

@@ -60,7 +60,7 @@ func with(list [][]byte, b []byte) [][]byte {
 	return append(list, b)
 }
 
-// bmpString is RFC 7292, appendix B.1.
+// bmpString implements RFC 7292, appendix B.1.
 func bmpString(units []uint16) (b []byte) {
 	for _, u := range units {
 		b = binary.BigEndian.AppendUint16(b, u)
