@@ -34,7 +34,7 @@ func (k *Cards) request(actor cluster.Actor, custodian string, life time.Duratio
 	return card.Request{Cluster: h.State().Cluster.Name, Node: h.Name(), By: actor.String(), Until: h.Now().UTC().Add(life), Custodian: custodian}
 }
 
-// give asks for shares, and records the number of the request.
+// give creates a request for shares, and records its number in the audit log.
 func (k *Cards) give(ctx context.Context, actor cluster.Actor, r card.Request, p cluster.Permission, object, purpose string) (card.Asked, error) {
 	a, err := k.desk.Give(r, k.c.h.Now())
 	if err != nil {
@@ -48,7 +48,7 @@ func (k *Cards) give(ctx context.Context, actor cluster.Actor, r card.Request, p
 	return a, nil
 }
 
-// take takes the answer to a request about an account's cards, and records one that is refused. Wipe the result.
+// take verifies the answer to a request about an account's cards, and records a refusal. The caller wipes the result.
 func (k *Cards) take(ctx context.Context, actor cluster.Actor, account string, answer []byte, expected func(card.Asked) bool) (card.Taken, error) {
 	h := k.c.h
 	t, err := k.desk.Take(answer, actor.String(), h.Now(), func(a card.Asked) bool { return a.Custodian == account && expected(a) })
@@ -60,8 +60,9 @@ func (k *Cards) take(ctx context.Context, actor cluster.Actor, account string, a
 		h.Acts.Note(ctx, actor, cluster.NoteShareRefused, "account/"+account, cluster.Refused, "answer of a card: "+err.Error())
 		return card.Taken{}, acts.Refusing(err)
 	}
-	if t.Do == card.Give { // after a loss, people need to know whether this card was used
-		h.Acts.Note(ctx, actor, cluster.NoteShareEntered, "card/"+card.Check(t.Point), cluster.Done, "the card of "+account+" has answered request number "+t.Number())
+	if t.Do == card.Give { // after a loss, the log must show whether this card was used
+		detail := "the card of " + account + " has answered request number " + t.Number()
+		h.Acts.Note(ctx, actor, cluster.NoteShareEntered, "card/"+card.Check(t.Point), cluster.Done, detail)
 	}
 	return t, nil
 }
@@ -197,7 +198,7 @@ func (o HandOver) command(s *cluster.State, software bool) (cluster.Command, err
 	return &cluster.PutBackupCard{Point: o.Point, Holder: o.Holder}, nil
 }
 
-// AskHandOver asks a card to show that it is present. It refuses first what HandOver would, so that nobody enters a PIN in vain.
+// AskHandOver asks a card to prove its presence. It first runs the checks of HandOver, so that no PIN is entered in vain.
 func (k *Cards) AskHandOver(actor cluster.Actor, o HandOver) (card.Asked, error) {
 	s := k.c.h.State()
 	o.Holder = strings.TrimSpace(o.Holder)

@@ -14,11 +14,11 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// askPatience bounds how long a request to a card waits for a node to say what it needs.
+// askPatience limits how long AskCard waits for the needs of other nodes.
 const askPatience = 10 * time.Second
 
 // AskCard asks a custodian's cards for the shares that nodes wait for. Activate takes the answer. The audit log gets the number of the
-// request first, so that a custodian who gets it from somebody else can check that it is from a node.
+// request first, so that a custodian who gets it from another person can check that it is from a node.
 func (c *Custody) AskCard(ctx context.Context, actor cluster.Actor, a Activation) (card.Asked, error) {
 	custodian, err := c.acting(actor, a.As)
 	if err != nil {
@@ -49,7 +49,6 @@ func (c *Custody) AskCard(ctx context.Context, actor cluster.Actor, a Activation
 	return c.Cards.give(ctx, actor, r, cluster.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
 }
 
-// A nodeNeed is what one node waits for.
 type nodeNeed struct {
 	node string
 	acts.ShareNeed
@@ -76,7 +75,7 @@ func (c *Custody) allNeeds(ctx context.Context, s *cluster.State, only []string)
 	return slices.Concat(found...)
 }
 
-// wanted lists the account's shares on cards that some need is for, each once.
+// wanted lists the account's shares on cards that some node needs, each once.
 func (c *Custody) wanted(s *cluster.State, account string, needs []nodeNeed, requests []string) (list []card.Wanted, none error) {
 	none = acts.Refuse("no slot is waiting for a smart card of %s on the nodes that are online", account)
 	for _, n := range needs {
@@ -108,7 +107,7 @@ func (c *Custody) wanted(s *cluster.State, account string, needs []nodeNeed, req
 	return list, nil
 }
 
-// want asks for a share, from the cards that are registered.
+// want returns the request for a share, from the cards that are registered.
 func (c *Custody) want(s *cluster.State, share cluster.SlotShare) card.Wanted {
 	w := card.Wanted{Place: c.nameOf(share.Slot, share.Split).place(share.Index)}
 	for _, copied := range s.CardsOf(share.Share) {
@@ -117,7 +116,7 @@ func (c *Custody) want(s *cluster.State, share cluster.SlotShare) card.Wanted {
 	return w
 }
 
-// purposeOf says what a need is for, so that the custodian reads it before entering the PIN.
+// purposeOf describes a need, so that the custodian can read it before entering the PIN.
 func purposeOf(s *cluster.State, n nodeNeed) card.Purpose {
 	p := card.Purpose{Code: n.Purpose, Request: acts.Line(n.Request), Text: "activate it"}
 	switch n.Purpose {
@@ -134,7 +133,7 @@ func purposeOf(s *cluster.State, n nodeNeed) card.Purpose {
 	return p
 }
 
-// read takes the answer of a custodian's card to AskCard. It proves who the custodian is, as a passphrase does.
+// read verifies a card's answer to AskCard. Like a passphrase, it authenticates the custodian.
 func (c *Custody) read(ctx context.Context, actor cluster.Actor, a *Activation) (means, cluster.Actor, error) {
 	custodian, err := c.acting(actor, a.As)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// NewCustody says who is to hold the shares of a slot's code.
+// NewCustody names the custodians who will hold the shares of a slot's code.
 type NewCustody struct {
 	Slot      string   `json:"slot"`
 	Threshold int      `json:"threshold"`
@@ -58,7 +58,7 @@ func (c *Custody) Publish(ctx context.Context, actor cluster.Actor, n NewCustody
 	return c.publish(ctx, actor, n, newest, newest.Generation+1, secret)
 }
 
-// sizes refuses tokens that take only short codes, before anything is published.
+// sizes refuses tokens that cannot use a shared code, before anything is published.
 func (c *Custody) sizes(slot cluster.Slot, nodes []string) error {
 	for _, name := range nodes {
 		seat, ok := slot.Seats[name]
@@ -75,7 +75,7 @@ func (c *Custody) sizes(slot cluster.Slot, nodes []string) error {
 	return nil
 }
 
-// publish splits a secret and has the cluster take the split. base is the split that it follows.
+// publish splits a secret and replicates the split. base is the split that it follows.
 func (c *Custody) publish(ctx context.Context, actor cluster.Actor, n NewCustody, base cluster.Split, generation int, secret []byte) error {
 	holders, err := c.holders(n)
 	if err != nil {
@@ -91,7 +91,7 @@ func (c *Custody) publish(ctx context.Context, actor cluster.Actor, n NewCustody
 	return err
 }
 
-// holders finds the keys of those who are to hold shares.
+// holders validates the custodians and returns their keys.
 func (c *Custody) holders(n NewCustody) ([]holder, error) {
 	names := slices.Clone(n.Holders)
 	slices.Sort(names)
@@ -126,7 +126,7 @@ func (c *Custody) holders(n NewCustody) ([]holder, error) {
 	return list, nil
 }
 
-// Withdraw takes a split back that no token has taken its code from yet.
+// Withdraw removes a split whose code no token has yet.
 func (c *Custody) Withdraw(ctx context.Context, actor cluster.Actor, label string) error {
 	p, ok := c.h.State().Slots[label].Newest()
 	if !ok {
@@ -136,11 +136,10 @@ func (c *Custody) Withdraw(ctx context.Context, actor cluster.Actor, label strin
 	return err
 }
 
-// requestLife is how long custodians have to agree to what somebody asked for.
+// requestLife is how long custodians have to agree to a request.
 const requestLife = time.Hour
 
-// A request is a change that needs the secret, so enough custodians have to come for it. It is kept in the
-// memory of the node where it was asked for.
+// A request is a change that needs the secret, and so the shares of enough custodians. It exists only in this node's memory.
 type request struct {
 	id      string
 	purpose string
@@ -151,7 +150,7 @@ type request struct {
 
 	custody NewCustody // for ForReplacing
 	mode    string     // for ForLeaving
-	code    []byte     // chosen by people, for manual mode
+	code    []byte     // chosen by the user, for manual mode
 }
 
 func (r *request) detail(node string) string {
@@ -175,10 +174,11 @@ type requests struct {
 
 func newRequests(h *acts.Host) requests { return requests{h: h, pending: map[string]*request{}} }
 
-// ask keeps a request, after its author is authorized and in the audit trail.
+// ask stores a request, as an audited act.
 func (c *requests) ask(ctx context.Context, r *request, what string) (string, error) {
 	r.id, r.until = cluster.NewID(), time.Now().Add(requestLife)
-	err := c.h.Acts.Do(ctx, acts.Act{Actor: r.actor, Permission: cluster.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}, func() error {
+	act := acts.Act{Actor: r.actor, Permission: cluster.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
+	err := c.h.Acts.Do(ctx, act, func() error {
 		c.reqMu.Lock()
 		defer c.reqMu.Unlock()
 		c.forget(func(old *request) bool {
@@ -206,14 +206,14 @@ func (r *requests) forget(unwanted func(*request) bool) {
 	}
 }
 
-// forgetLate wipes the codes that custodians have not come for in time.
+// forgetLate drops expired requests, and wipes their codes.
 func (c *requests) forgetLate(now time.Time) {
 	c.reqMu.Lock()
 	defer c.reqMu.Unlock()
 	c.forget(func(r *request) bool { return now.After(r.until) })
 }
 
-// Tend forgets what custodians have not come for, until ctx ends.
+// Tend drops expired requests until ctx ends.
 func (c *Custody) Tend(ctx context.Context) {
 	tick := time.NewTicker(time.Minute)
 	defer tick.Stop()
@@ -227,8 +227,7 @@ func (c *Custody) Tend(ctx context.Context) {
 	}
 }
 
-// Replace asks the custodians of a slot to let others take their place. The code stays: what is new is who
-// holds shares of it. It is done once enough of the present custodians agree at this node.
+// Replace requests new custodians for a slot's current code. It takes effect once enough current custodians agree at this node.
 func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody) (string, error) {
 	p, ok := c.h.State().Slots[n.Slot].Newest()
 	if !ok {
@@ -246,8 +245,7 @@ func (c *Custody) Replace(ctx context.Context, actor cluster.Actor, n NewCustody
 	return c.ask(ctx, r, r.detail(c.h.Name()))
 }
 
-// Leave asks the custodians of a shared slot to let this node's token have a code of its own again: one
-// that the node makes, or one that people chose.
+// Leave asks the custodians of a shared slot to let this node's token have its own code again, generated or chosen by the user.
 func (c *Custody) Leave(ctx context.Context, actor cluster.Actor, label, mode string, code []byte) (string, error) {
 	generation, err := c.around.Slots.MayLeaveShared(label, mode, code)
 	if err != nil {
@@ -259,7 +257,7 @@ func (c *Custody) Leave(ctx context.Context, actor cluster.Actor, label, mode st
 	return c.ask(ctx, r, "to "+mode+", node "+c.h.Name())
 }
 
-// asks is what people have asked for and custodians have not agreed to yet.
+// asks returns the needs of the requests that wait for custodians.
 func (c *requests) asks(s *cluster.State) []acts.ShareNeed {
 	c.reqMu.Lock()
 	defer c.reqMu.Unlock()
@@ -268,7 +266,8 @@ func (c *requests) asks(s *cluster.State) []acts.ShareNeed {
 		if splitOf(s.Slots[r.slot], r.split).ID == "" || time.Now().After(r.until) {
 			continue
 		}
-		list = append(list, acts.ShareNeed{Slot: r.slot, Purpose: r.purpose, Request: r.id, Splits: []string{r.split}, Detail: r.detail(c.h.Name()), By: r.actor.String()})
+		list = append(list, acts.ShareNeed{Slot: r.slot, Purpose: r.purpose, Request: r.id, Splits: []string{r.split},
+			Detail: r.detail(c.h.Name()), By: r.actor.String()})
 	}
 	return list
 }
@@ -298,9 +297,9 @@ func (c *Custody) replace(ctx context.Context, n acts.ShareNeed, secret []byte) 
 	return acts.Changed, r.detail(c.h.Name()), nil
 }
 
-// carryOut does what a need is for, with the secrets of its splits, of which the last share was entered at a
-// time. They are wiped by the caller.
-func (c *Custody) carryOut(ctx context.Context, actor cluster.Actor, n acts.ShareNeed, secrets map[string][]byte, entered time.Time) (result, detail string, err error) {
+// carryOut performs the action of a need with the secrets of its splits, which the caller wipes. entered is the time of the last share.
+func (c *Custody) carryOut(ctx context.Context, actor cluster.Actor, n acts.ShareNeed, secrets map[string][]byte,
+	entered time.Time) (result, detail string, err error) {
 	slot := c.h.State().Slots[n.Slot]
 	var codes []slots.SharedCode
 	for _, id := range n.Splits {
@@ -319,7 +318,7 @@ func (c *Custody) carryOut(ctx context.Context, actor cluster.Actor, n acts.Shar
 	return acts.NotOpened, "", errors.New("shares have come for nothing")
 }
 
-// codeOf is the code of this node's token in a split, as long as the secret is not wiped.
+// codeOf returns the code of this node's token in a split. It is valid until the secret is wiped.
 func (c *Custody) codeOf(slot string, p cluster.Split, secret []byte) slots.SharedCode {
 	return slots.SharedCode{Generation: p.Generation, Derive: func(minCode, maxCode int) ([]byte, error) {
 		return c.nameOf(slot, p).nodeCode(secret, c.h.Name(), minCode, maxCode)
@@ -338,7 +337,7 @@ func (c *Custody) leave(ctx context.Context, n acts.ShareNeed, secret []byte) (r
 	return acts.Changed, r.detail(c.h.Name()), err
 }
 
-// Close wipes what is in memory.
+// Close wipes the shares and codes in memory.
 func (c *Custody) Close() {
 	c.drop(func(needKey) bool { return false })
 	c.reqMu.Lock()

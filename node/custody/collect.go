@@ -11,11 +11,11 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// shareLife is how long shares are kept for others to follow, from the first one on.
+// shareLife is how long shares are kept, counted from the first one.
 const shareLife = 15 * time.Minute
 
-// asked tells whether custodians have to agree to it one by one: opening is what they came for, and the
-// newest split is what the security officer has published.
+// askedFor reports whether a need requires each custodian's explicit consent. Opening is implied by taking part, and the
+// newest split was published by a security officer.
 func askedFor(n acts.ShareNeed) bool {
 	return n.Purpose == acts.ForReplacing || n.Purpose == acts.ForLeaving
 }
@@ -24,14 +24,14 @@ func keyOf(n acts.ShareNeed) needKey { return needKey{n.Slot, n.Purpose, n.Reque
 
 type needKey struct{ slot, purpose, request string }
 
-// collecting keeps shares in memory until enough have come, or their time is over.
+// collecting keeps shares in memory until there are enough, or they expire.
 type collecting struct {
 	mu      sync.Mutex
 	piles   map[needKey]*pile
 	expired func(needKey)
 }
 
-// A pile is the shares that have come for one need.
+// A pile holds the shares for one need.
 type pile struct {
 	shares map[string]map[string][]byte // split -> account -> share
 	until  time.Time
@@ -40,7 +40,7 @@ type pile struct {
 
 func newCollecting() collecting { return collecting{piles: map[needKey]*pile{}} }
 
-// put adds a share. It tells whether the same holder had given it already.
+// put adds a share, and reports whether the same holder had already given it.
 func (c *collecting) put(k needKey, split, account string, share []byte) (again bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,7 +83,7 @@ func (p *pile) wipe() {
 	p.shares = nil
 }
 
-// have counts the holders of a split who have given their share and still may, by the state of now.
+// have counts the holders of a split who have given their share and are still entitled to.
 func (c *collecting) have(k needKey, split string, may func(account string) bool) (n int, until time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -99,7 +99,7 @@ func (c *collecting) have(k needKey, split string, may func(account string) bool
 	return n, p.until
 }
 
-// take removes a pile and gives its shares to f, where f says that there are enough; they are wiped after.
+// take removes and returns the shares for a need if enough reports true. The caller wipes them.
 func (c *collecting) take(k needKey, enough func(shares map[string]map[string][]byte) bool) (map[string]map[string][]byte, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,7 +112,7 @@ func (c *collecting) take(k needKey, enough func(shares map[string]map[string][]
 	return p.shares, true
 }
 
-// drop forgets piles that nothing needs any more.
+// drop wipes the shares for the needs that keep rejects.
 func (c *collecting) drop(keep func(needKey) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,7 +125,7 @@ func (c *collecting) drop(keep func(needKey) bool) {
 	}
 }
 
-// Needs is what this node waits for from custodians, by slot.
+// Needs returns the shares that this node waits for, by slot.
 func (c *Custody) Needs() []acts.ShareNeed {
 	s := c.h.State()
 	list := append(c.around.Slots.AwaitShares(), c.asks(s)...)
@@ -149,7 +149,7 @@ func (c *Custody) Needs() []acts.ShareNeed {
 	return list
 }
 
-// splitOf finds a split of a slot by its id; one without holders when there is none.
+// splitOf returns the split of a slot with an ID, or the zero Split.
 func splitOf(slot cluster.Slot, id string) cluster.Split {
 	for _, p := range slot.Custody {
 		if p.ID == id {

@@ -71,8 +71,8 @@ func (c *Custody) contributeTo(ctx context.Context, s *cluster.State, node strin
 	r.add(list...)
 }
 
-// withProblems adds to the results of a node the shares that were not given. That a share needs another means is said once, and only
-// where the slot still waits.
+// withProblems adds to the results of a node the shares that were not given. A share that needs another credential is
+// mentioned once, and only if the slot still waits.
 func withProblems(results, problems []acts.Opening) []acts.Opening {
 	given := len(results)
 	for _, p := range slices.Compact(problems) {
@@ -86,7 +86,7 @@ func withProblems(results, problems []acts.Opening) []acts.Opening {
 	return results
 }
 
-// unreached are the shared slots of a node that does not answer, where the account holds a share.
+// unreached returns a result for each shared slot of an offline node in which the account holds a share.
 func (c *Custody) unreached(s *cluster.State, node, account string) []acts.Opening {
 	var list []acts.Opening
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
@@ -109,7 +109,7 @@ func (c *Custody) needsOf(ctx context.Context, node string) ([]acts.ShareNeed, e
 	return needs, err
 }
 
-// A givenShare is a share on its way to the node that needs it.
+// A givenShare is a share in transit to the node that needs it.
 type givenShare struct {
 	Slot    string
 	Purpose string
@@ -118,8 +118,8 @@ type givenShare struct {
 	Share   []byte
 }
 
-// splitsFor returns the splits of which a node may get shares for a need. A node is told nothing of a slot in which it
-// has no token, and nothing of a split that is not for it: what it says of its own token proves nothing.
+// splitsFor returns the splits whose shares a node may get for a need. A node gets nothing for a slot in which it has no
+// token, or for a split that does not include it: its own claims about its token prove nothing.
 func splitsFor(s *cluster.State, node string, n acts.ShareNeed, requests []string) (list []cluster.Split) {
 	slot := s.Slots[n.Slot]
 	if _, ok := slot.Seats[node]; !ok || askedFor(n) && !slices.Contains(requests, n.Request) {
@@ -133,12 +133,13 @@ func splitsFor(s *cluster.State, node string, n acts.ShareNeed, requests []strin
 	return list
 }
 
-// shares opens what the account holds of what a node needs.
-func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, account string, keys means, requests []string) (given []givenShare, problems []acts.Opening) {
+// shares decrypts the account's shares for a node's needs.
+func (c *Custody) shares(s *cluster.State, node string, needs []acts.ShareNeed, account string, keys means,
+	requests []string) (given []givenShare, problems []acts.Opening) {
 	for _, n := range needs {
 		splits := splitsFor(s, node, n, requests)
 		if held := slices.DeleteFunc(slices.Clone(splits), func(p cluster.Split) bool { return s.Holds(n.Slot, account, p) != nil }); len(held) > 0 {
-			splits = held // somebody who has lost a share of the current code still takes part for the new one
+			splits = held // a custodian who has lost a share of the current code still takes part for the new one
 		}
 		for _, p := range splits {
 			if _, ok := p.Share(account); !ok {
@@ -175,7 +176,7 @@ func (c *Custody) share(s *cluster.State, n acts.ShareNeed, p cluster.Split, acc
 	return plain, nil
 }
 
-// give hands shares to a node and returns what came of them.
+// give sends shares to a node and returns the results.
 func (c *Custody) give(ctx context.Context, node string, actor cluster.Actor, given []givenShare) ([]acts.Opening, error) {
 	if node == c.h.Name() {
 		return c.accept(ctx, actor, given), nil
@@ -189,15 +190,14 @@ func (c *Custody) give(ctx context.Context, node string, actor cluster.Actor, gi
 	if err := c.handovers.hand(ctx, SharesPath, handover{Kind: handShares, To: node, Actor: actor}, b, &a); err != nil {
 		return nil, err
 	}
-	for i := range a.Openings { // what another node says is shown to people
+	for i := range a.Openings { // text from another node is shown to users
 		o := &a.Openings[i]
 		o.Node, o.Slot, o.Detail = node, acts.Line(o.Slot), acts.Line(o.Detail)
 	}
 	return a.Openings, a.err()
 }
 
-// mostShares bounds the shares of one handover: opening and switching, of two generations, in each of
-// 1,000 slots.
+// mostShares limits the shares of one handover: opening and switching, of two generations, in each of 1,000 slots.
 const mostShares = 4000
 
 func readShares(secret []byte) ([]givenShare, error) {
@@ -216,7 +216,7 @@ func readShares(secret []byte) ([]givenShare, error) {
 	return given, nil
 }
 
-// accept takes a custodian's shares, and does what enough of them have come for.
+// accept stores a custodian's shares, and performs the actions that now have enough.
 func (c *Custody) accept(ctx context.Context, actor cluster.Actor, given []givenShare) []acts.Opening {
 	entered := tokens.JustNow()
 	var list []acts.Opening
@@ -253,7 +253,7 @@ func (c *Custody) accept(ctx context.Context, actor cluster.Actor, given []given
 	return list
 }
 
-// turnOf orders what shares are for: a slot is opened before anything is changed.
+// turnOf orders needs, so that a slot is opened before anything is changed.
 func turnOf(k needKey) int {
 	return slices.Index([]string{acts.ForOpening, acts.ForReplacing, acts.ForSwitching, acts.ForLeaving}, k.purpose)
 }
@@ -301,7 +301,7 @@ func purposeWord(purpose string) string {
 	return "switch it to another mode"
 }
 
-// advance does what a need is for, once enough custodians have come.
+// advance performs the action of a need if there are enough shares, and otherwise reports the count.
 func (c *Custody) advance(ctx context.Context, actor cluster.Actor, n acts.ShareNeed, entered time.Time) acts.Opening {
 	o := acts.Opening{Slot: n.Slot, Node: c.h.Name(), Result: acts.Waits}
 	s := c.h.State()
@@ -328,7 +328,7 @@ func (c *Custody) advance(ctx context.Context, actor cluster.Actor, n acts.Share
 		have, threshold = lacks(shares)
 		return have >= threshold
 	})
-	if threshold == 0 { // somebody else's share has just completed it
+	if threshold == 0 { // another custodian's share has just completed it
 		have, threshold = n.Have, n.Threshold
 	}
 	if !ok {

@@ -18,11 +18,10 @@ type keyring struct {
 	people People
 }
 
-// errCustodian says that a custodian's key does not open.
 var errCustodian = errors.New("the custodian passphrase is wrong")
 
-// SetUp gives the acting account a custodian key, sealed under a passphrase. One that is there is given
-// up, with the shares that it could open, when replace is set.
+// SetUp creates a custodian key for the acting account, sealed under a passphrase. With replace it discards an existing
+// key, and so the shares that it opens.
 func (c *keyring) SetUp(ctx context.Context, actor cluster.Actor, passphrase []byte, replace bool) error {
 	defer clear(passphrase)
 	if err := c.person(actor); err != nil {
@@ -52,8 +51,8 @@ func (c *keyring) SetUp(ctx context.Context, actor cluster.Actor, passphrase []b
 	return err
 }
 
-// Change seals a custodian key under another passphrase: that of the actor, or of the account that somebody
-// at a node's console says to be, which the old passphrase proves. A wrong old one is in the audit trail.
+// Change seals a custodian key under another passphrase. The key is the actor's or, at a node's console, that of account,
+// which the old passphrase authenticates. A wrong one is recorded in the audit log.
 func (c *keyring) Change(ctx context.Context, actor cluster.Actor, account string, old, passphrase []byte) error {
 	defer clear(old)
 	defer clear(passphrase)
@@ -87,8 +86,7 @@ func (c *keyring) person(actor cluster.Actor) error {
 	return nil
 }
 
-// unlock opens the private half of an account's custodian key. Wrong passphrases are throttled like wrong
-// passwords, in a count of their own.
+// unlock decrypts an account's private custodian key. Wrong passphrases are throttled like wrong passwords, with a separate count.
 func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte) (id string, seed []byte, err error) {
 	custodian := c.h.State().Custodians[account]
 	if len(custodian.Cards) > 0 && !custodian.HasPassphrase() {
@@ -116,7 +114,7 @@ func (c *keyring) sealKey(ctx context.Context, account, id string, seed, passphr
 	return c.people.SealUnder(ctx, passphrase, seed, c.keyName(account, id))
 }
 
-// openKey is the way back from sealKey; errCustodian when it does not open.
+// openKey reverses sealKey. It returns errCustodian for a wrong passphrase.
 func (c *keyring) openKey(ctx context.Context, account string, custodian cluster.Custodian, passphrase []byte) ([]byte, error) {
 	seed, err := c.people.OpenSealed(ctx, custodian.Sealed, passphrase, c.keyName(account, custodian.Key))
 	switch {
@@ -141,7 +139,7 @@ func (n splitName) openShare(account string, share cluster.Share, seed []byte) (
 	return hpke.Open(key, hpke.HKDFSHA512(), hpke.AES256GCM(), n.shareInfo(account, share.Index), share.Sealed)
 }
 
-// acting returns the custodian: the actor, or the account that somebody at a node's console says to be. The caller has that proved.
+// acting returns the custodian: the actor, or the account that a user at a node's console claims. The caller must authenticate it.
 func (c *keyring) acting(actor cluster.Actor, as string) (cluster.Actor, error) {
 	if as != "" {
 		if actor.Kind != cluster.ByConsole {
@@ -152,9 +150,8 @@ func (c *keyring) acting(actor cluster.Actor, as string) (cluster.Actor, error) 
 	return actor, c.person(actor)
 }
 
-// open opens a custodian's key: that of the actor, or of the account that somebody at a node's console says
-// to be. The passphrase proves that, so the custodian acts from then on. A wrong one is told at once and is
-// in the audit trail, about the account and in the name of who was there.
+// open decrypts the custodian key of the actor, or of the account that a user at a node's console claims, and returns that
+// custodian as the actor for what follows. A wrong passphrase is recorded for the account, in the name of the original actor.
 func (c *keyring) open(ctx context.Context, actor cluster.Actor, as string, passphrase []byte) (*opened, cluster.Actor, error) {
 	custodian, err := c.acting(actor, as)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package custody is codes that several people hold together: their shares, and nodes that collect them to open slots. What
-// people enter for other nodes is handed over by it, too.
+// Package custody implements codes that m of n custodians share: it splits them, and collects the shares to open slots.
+// It also forwards codes and shares that users enter for other nodes.
 package custody
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// Custody is how codes are shared: people who hold shares, and nodes that collect them to open slots.
+// Custody manages the custodians and shared codes on one node.
 type Custody struct {
 	Cards *Cards
 
@@ -26,15 +26,15 @@ type Custody struct {
 	requests
 }
 
-// Around is what custody needs of the node besides its Host.
+// Around holds the dependencies of Custody besides the Host.
 type Around struct {
 	Slots  Slots
 	Peers  Peers
 	People People
 
 	ClusterName func() string
-	Sealing     func() (hpke.PrivateKey, error)           // opens what is for this node
-	SealingOf   func(node string) (hpke.PublicKey, error) // seals what is for another one
+	Sealing     func() (hpke.PrivateKey, error)           // decrypts handovers for this node
+	SealingOf   func(node string) (hpke.PublicKey, error) // encrypts handovers for another one
 }
 
 // Slots are the slots of this node.
@@ -56,7 +56,7 @@ type Peers interface {
 	Post(ctx context.Context, node, path string, question, answer any) error
 }
 
-// People seal what only one person can open, by a passphrase.
+// People seals secrets under a user's passphrase, and throttles guesses.
 type People interface {
 	Guess(ctx context.Context, name string, try func() (wrong bool, err error)) error
 	SealUnder(ctx context.Context, passphrase, secret, name []byte) (string, error)

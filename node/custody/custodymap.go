@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// A HeldCode is who holds the code of one token, and what has become of that code.
+// A HeldCode describes who holds the code of one token, and the state of that code.
 type HeldCode struct {
 	Slot      string            `json:"slot"`
 	Node      string            `json:"node"`

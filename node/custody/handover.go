@@ -13,9 +13,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A handover carries a code, or shares of codes, from the node where a person entered them to the node
-// that needs them. Mutual TLS is between the processes; that it is sealed to the sealing key, half of which
-// is in the other node's HSM, keeps it from whoever has only a TLS key.
+// A handover carries a code, or shares, from the node where a user entered them to the node that needs them. Besides
+// mutual TLS, it is encrypted for the receiver's sealing key, half of which is in its HSM, so a stolen TLS key cannot read it.
 type handover struct {
 	Kind    string        `json:"kind"` // handCode or handShares
 	Cluster string        `json:"cluster"`
@@ -32,20 +31,20 @@ const (
 	handCode   = "code"
 	handShares = "shares"
 
-	// handoverLife is how long a handover is good: an activation ends within that or is given up.
+	// handoverLife is how long a handover is valid: an activation ends within that or is given up.
 	handoverLife = replay.Life
 	// maxHandover bounds one: shares of two splits for each of 1,000 slots.
 	maxHandover = 1 << 20
 )
 
-// info is what a handover is bound to: all of it but the secret.
+// info returns the data that a handover's encryption is bound to: all fields but the secret.
 func (h handover) info() ([]byte, error) {
 	h.Sealed = nil
 	b, err := json.Marshal(h)
 	return append([]byte("keyferry handover v1\n"), b...), err
 }
 
-// hand gives a secret to another node in the name of a person, and reads what came of it into answer.
+// hand sends a secret to another node on behalf of a user, and decodes the response into answer.
 func (t *handovers) hand(ctx context.Context, path string, h handover, secret []byte, answer any) error {
 	h, err := t.seal(h, secret)
 	if err != nil {
@@ -54,7 +53,7 @@ func (t *handovers) hand(ctx context.Context, path string, h handover, secret []
 	return t.peers.Post(ctx, h.To, path, h, answer)
 }
 
-// seal fills in what a handover is bound to, and seals the secret to the node that it is for.
+// seal completes a handover, and encrypts the secret for its receiver.
 func (t *handovers) seal(h handover, secret []byte) (handover, error) {
 	key, err := t.sealingOf(h.To)
 	if err != nil {
@@ -72,14 +71,14 @@ func (t *handovers) seal(h handover, secret []byte) (handover, error) {
 	return h, err
 }
 
-// consoleOf names a person at another node's console.
+// consoleOf names a user at another node's console.
 func consoleOf(user, node string) string {
-	const most = 64
+	const maxName = 64
 	name := user + "@" + node
-	return name[:min(len(name), most)]
+	return name[:min(len(name), maxName)]
 }
 
-// handovers gives secrets to other nodes, and takes theirs. It remembers what was taken, so that nothing is taken twice.
+// handovers exchanges secrets with other nodes, and rejects replays.
 type handovers struct {
 	h         *acts.Host
 	peers     Peers
@@ -88,7 +87,7 @@ type handovers struct {
 	seen      replay.Seen
 }
 
-// read takes what another node hands over. from is who it is by its certificates.
+// read verifies and decrypts a handover. from is the sender, as its certificate names it.
 func (t *handovers) read(from, kind string, body io.Reader) (h handover, secret []byte, err error) {
 	d := json.NewDecoder(io.LimitReader(body, maxHandover))
 	d.DisallowUnknownFields()
@@ -116,7 +115,7 @@ func (t *handovers) read(from, kind string, body io.Reader) (h handover, secret 
 	return h, secret, nil
 }
 
-// check holds a handover to what is expected of it before anything is opened.
+// check validates a handover before anything is decrypted.
 func (h handover) check(clusterID, from, to, kind string, now time.Time) error {
 	switch {
 	case h.Kind != kind, h.Cluster != clusterID, h.To != to, from == "", h.From != from:
@@ -129,7 +128,7 @@ func (h handover) check(clusterID, from, to, kind string, now time.Time) error {
 	return h.Check(now)
 }
 
-// peerAnswer is what a node says to another that asked it to do something.
+// A peerAnswer is a node's response to a handover.
 type peerAnswer struct {
 	Error    string         `json:"error,omitempty"`
 	Refused  bool           `json:"refused,omitempty"` // nothing was done
@@ -143,7 +142,6 @@ func answerOf(err error) peerAnswer {
 	return peerAnswer{Error: err.Error(), Refused: acts.IsRefusal(err) || errors.Is(err, cluster.Denied)}
 }
 
-// err is the error that a node answered with.
 func (a peerAnswer) err() error {
 	switch {
 	case a.Error == "":

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Card is what the cluster knows of a smart card.
+// A Card is the cluster's record of a smart card.
 type Card struct {
 	Point     []byte    `json:"-"`
 	Check     string    `json:"check"`               // a check value that distinguishes it from other cards
@@ -28,7 +28,7 @@ type Card struct {
 	Lost    bool   `json:"lost,omitempty"`   // a custodian has removed it as lost, and it is still registered for backups
 }
 
-// ID is the check value without its spaces, for addresses.
+// ID returns the check value without spaces, for URLs.
 func (c Card) ID() string { return strings.ReplaceAll(c.Check, " ", "") }
 
 // ForSlots reports whether the card is a custodian's, or still has shares.
@@ -109,5 +109,6 @@ func FindCard(s *cluster.State, check string) (Card, error) {
 			return c, nil
 		}
 	}
-	return Card{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no smart card with the check value %q is registered", acts.Line(check))})
+	message := fmt.Sprintf("no smart card with the check value %q is registered", acts.Line(check))
+	return Card{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
 }

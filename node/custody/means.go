@@ -10,15 +10,15 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A means is what a custodian has presented to open shares: a passphrase, or the answer of a card.
+// A means opens a custodian's shares, with a passphrase or the answer of a card.
 type means interface {
 	// open returns a share for a need. The caller verifies and clears it.
 	open(n splitName, need acts.ShareNeed, share cluster.Share) ([]byte, error)
 	wipe()
 }
 
-// An otherMeans says what a share needs instead of what was presented. That is no fault: while a slot changes from passphrases to
-// cards, its custodians need both.
+// An otherMeans names the credential that a share needs instead of the presented one. That is not a failure: while a slot
+// changes from passphrases to cards, its custodians need both.
 type otherMeans string
 
 func (e otherMeans) Error() string { return string(e) }
@@ -32,7 +32,7 @@ const (
 
 var errDamaged = errors.New("your share cannot be opened: it was damaged or changed")
 
-// opened is a custodian's key, open for as long as it takes to hand out shares.
+// An opened is a custodian's decrypted key, kept only while shares are handed out.
 type opened struct {
 	key  string
 	seed []byte
@@ -47,7 +47,7 @@ func (o *opened) open(n splitName, _ acts.ShareNeed, share cluster.Share) ([]byt
 
 func (o *opened) wipe() { clear(o.seed) }
 
-// answered are the shares that a card has given. Each serves only the purposes that its holder was shown.
+// An answered holds the shares that a card has given. Each serves only the purposes that its holder was shown.
 type answered struct{ card.Taken }
 
 func (a answered) open(n splitName, need acts.ShareNeed, share cluster.Share) ([]byte, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// Activation is what a person gives to open slots on many nodes at once.
+// An Activation holds the input for opening slots on many nodes at once.
 type Activation struct {
 	Codes      []CodeFor // of manual slots
 	Passphrase []byte    // of the custodian, for shared slots; empty: none
@@ -24,7 +24,7 @@ type Activation struct {
 	Requests   []string  // of other custodians' changes that the person agrees to, by id
 }
 
-// CodeFor is a code that somebody entered.
+// A CodeFor is a code that a user entered.
 type CodeFor struct {
 	Slot string
 	Node string // empty: every node where the slot is closed
@@ -130,14 +130,14 @@ func (c *Custody) targets(a Activation) ([]CodeFor, error) {
 	return list, nil
 }
 
-// closed tells whether somebody can open a slot on a node by its code. This node knows best of itself.
+// closed reports whether a slot on a node waits for its code. For this node it uses local state.
 func (c *Custody) closed(s *cluster.State, label, node string) bool {
 	if node == c.h.Name() {
 		v, err := c.around.Slots.One(label)
 		return err == nil && v.Mode == cluster.Manual && v.State == cluster.Down
 	}
 	seat := s.Slots[label].Seats[node]
-	return seat.Mode == cluster.Manual && seat.State != cluster.Active && !seat.Waits // that token has somebody else's code
+	return seat.Mode == cluster.Manual && seat.State != cluster.Active && !seat.Waits // the code of a waiting token is another one
 }
 
 // openOne gives one token its code, here or on the other node.
@@ -201,7 +201,7 @@ func (r *openings) tell() {
 	r.pr.At(len(list), max(r.total, len(list)))
 }
 
-// err says how many slots did not open.
+// err returns an error if a slot did not open, or none was waiting.
 func (r *openings) err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

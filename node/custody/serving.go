@@ -9,18 +9,17 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// What other nodes ask this one.
+// Routes for other nodes.
 const (
 	ActivatePath = "/node/v1/activate"
 	SharesPath   = "/node/v1/custody"
 )
 
-// ServeActivate takes a code from the node where somebody entered it. Who may is decided here, by this
-// node's own state.
+// ServeActivate receives a code from the node where a user entered it. It authorizes that user against this node's own state.
 func (c *Custody) ServeActivate(w http.ResponseWriter, r *http.Request) {
 	h, code, err := c.handovers.read(cluster.PeerOf(r), handCode, r.Body)
 	if err == nil {
-		// The login goes on when the other node hangs up: a token that was asked has an answer.
+		// The login continues if the other node disconnects, so that the token's answer is not lost.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openPatience)
 		defer cancel()
 		err = c.around.Slots.ActivateSince(ctx, h.Actor, h.Slot, code, time.Now().Add(-h.Age))
@@ -28,7 +27,7 @@ func (c *Custody) ServeActivate(w http.ResponseWriter, r *http.Request) {
 	acts.Respond(w, http.StatusOK, answerOf(err))
 }
 
-// ServeNeeds tells another node what this one waits for.
+// ServeNeeds sends this node's needs to another node.
 func (c *Custody) ServeNeeds(w http.ResponseWriter, r *http.Request) {
 	needs := c.Needs()
 	if needs == nil {

@@ -17,16 +17,15 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// Shared codes. The secret of a generation is a random scalar of P-521, split by Shamir's scheme; that
-// group only lends its field. What checks shares and secret are hashes, not Feldman's commitments: those
-// are points of the curve, which would give the secret away if elliptic curves fell one day.
+// The secret of a generation is a random scalar of P-521, split by Shamir's scheme; only the group's field is used. Shares
+// and secret are checked with hashes. Feldman's commitments are curve points, which would reveal the secret if elliptic
+// curves were ever broken.
 var shareField = group.P521
 
 // shareSize is the length of a share and of a secret in bytes.
 const shareSize = 66
 
-// splitName says which split of which secret a share belongs to. All that is derived or sealed is bound
-// to it.
+// A splitName identifies one split of one secret. Everything that is derived or sealed is bound to it.
 type splitName struct {
 	cluster, slot, split string
 	generation           int
@@ -41,12 +40,12 @@ func (n splitName) shareInfo(account string, index int) []byte {
 	return fmt.Appendf(nil, "keyferry share v1\n%s, split %s, index %d, account %s", n, n.split, index, account)
 }
 
-// secretCheck is the check value of a secret. With 521 random bits nobody finds the secret by guessing.
+// secretCheck returns the check value of a secret. Its 521 random bits cannot be guessed.
 func (n splitName) secretCheck(secret []byte) string {
 	return acts.DigestHex(fmt.Appendf(nil, "keyferry secret v1\n%s\n%x", n, secret))
 }
 
-// shareCheck is the check value of a share: the same for what is of the same split, index and holder.
+// shareCheck returns the check value of a share, bound to its split, index and holder.
 func (n splitName) shareCheck(account string, index int, share []byte) string {
 	return acts.DigestHex(fmt.Appendf(nil, "%s\n%x", n.shareInfo(account, index), share))
 }
@@ -56,7 +55,7 @@ func (n splitName) place(index int) card.Place {
 	return card.Place{Cluster: n.cluster, Slot: n.slot, Split: n.split, Index: index}
 }
 
-// checkOf is the check value that a share must have.
+// checkOf returns the check value that a share must have.
 func (n splitName) checkOf(share cluster.Share, value []byte) string {
 	if len(share.Cards) > 0 {
 		share.Account = ""
@@ -81,10 +80,9 @@ func (n splitName) nodeCode(secret []byte, node string, minCode, maxCode int) ([
 	return code, nil
 }
 
-// newSecret makes the secret of a generation.
 func newSecret() ([]byte, error) { return shareField.RandomNonZeroScalar(rand.Reader).MarshalBinary() }
 
-// A holder is somebody who is to get a share, encrypted for their cards, or else for their custodian key.
+// A holder is the recipient of a share, which is encrypted for their cards, or else for their custodian key.
 type holder struct {
 	account string
 	key     string // id
@@ -115,8 +113,7 @@ func (n splitName) deal(h holder, index int, value []byte) (cluster.Share, error
 	return share, err
 }
 
-// makeSplit makes a split of a secret and proves it before it counts: from the first m shares, the last m, and
-// each window of m in between, the secret comes back.
+// makeSplit splits a secret, and verifies that each window of threshold consecutive shares recovers it.
 func (n splitName) makeSplit(secret []byte, threshold int, holders []holder, nodes []string) (cluster.Split, error) {
 	s := shareField.NewScalar()
 	if err := s.UnmarshalBinary(secret); err != nil || s.IsZero() {
@@ -156,13 +153,12 @@ func (n splitName) makeSplit(secret []byte, threshold int, holders []holder, nod
 	return p, nil
 }
 
-// Errors of shares.
 var (
 	errTooFew     = errors.New("too few custodians have given their share")
 	errOtherSplit = errors.New("the share does not belong to the current custodians of this slot: it was changed, or is from other custodians")
 )
 
-// verifyShare tells whether a share is the one that its holder got.
+// verifyShare checks that a share is the one that its holder got.
 func (n splitName) verifyShare(p cluster.Split, account string, share []byte) error {
 	mine, ok := p.Share(account)
 	if !ok || len(share) != shareSize || p.ID != n.split {
@@ -210,7 +206,6 @@ func (n splitName) combine(p cluster.Split, shares map[string][]byte) ([]byte, e
 	return secret, nil
 }
 
-// nameOf is the name of a split of this cluster.
 func (c *Custody) nameOf(slot string, p cluster.Split) splitName {
 	return splitName{c.h.State().Cluster.ID, slot, p.ID, p.Generation}
 }

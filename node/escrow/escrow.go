@@ -1,5 +1,5 @@
-// Package escrow keeps keys for the day when their tokens have lost them. Each is wrapped for a master escrow key in an HSM, and comes
-// back when several people approve that.
+// Package escrow keeps copies of keys in case their tokens lose them. Each is wrapped for a master escrow key in an HSM, and its
+// recovery needs the approval of several users.
 package escrow
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 )
 
-// Escrow is this node's part in it.
+// Escrow stores, verifies and recovers keys on one node.
 type Escrow struct {
 	h      *acts.Host
 	around Around
@@ -28,7 +28,7 @@ type Escrow struct {
 	mu sync.Mutex // one key is recovered at a time
 }
 
-// Around is what escrow needs of the rest of the node.
+// Around holds the dependencies of Escrow on the rest of the node.
 type Around struct {
 	Slots    issuing.Slots
 	Issuing  *issuing.Issuing
@@ -54,7 +54,7 @@ type Peers interface {
 	Post(ctx context.Context, node, path string, question, answer any) error
 }
 
-// Identity is what this node signs with, and what packages for it are sealed to.
+// Identity provides this node's signing key and sealing key.
 type Identity interface {
 	Signer() (crypto.Signer, error)
 	Sealing() (hpke.PrivateKey, error)
@@ -100,7 +100,7 @@ type Key struct {
 	Copy   coverage.EscrowCopy `json:"copy"`     // whether it can be relied on
 }
 
-// Look is escrow as this node knows it.
+// Look returns the state of escrow according to s.
 func Look(s *cluster.State) View {
 	v := View{Default: s.Escrow.Default, Masters: masters(s), Keys: []Key{}}
 	for fp, k := range s.Escrow.Keys {
@@ -109,7 +109,8 @@ func Look(s *cluster.State) View {
 			nodes = append(nodes, Holders(s, slot, fp)...)
 		}
 		slices.Sort(nodes)
-		v.Keys = append(v.Keys, Key{fp, k.Label, k.Type, k.Slot, k.Time, k.By, s.Escrow.Masters[k.Master].Label, k.SHA256, slices.Compact(nodes), k.Node, coverage.EscrowCopyOf(s, fp)})
+		v.Keys = append(v.Keys, Key{fp, k.Label, k.Type, k.Slot, k.Time, k.By, s.Escrow.Masters[k.Master].Label, k.SHA256,
+			slices.Compact(nodes), k.Node, coverage.EscrowCopyOf(s, fp)})
 	}
 	slices.SortFunc(v.Keys, func(a, b Key) int {
 		return cmp.Or(strings.Compare(a.Label, b.Label), strings.Compare(a.Fingerprint, b.Fingerprint))
@@ -128,7 +129,7 @@ func masters(s *cluster.State) []Master {
 	return list
 }
 
-// Holders are the nodes that have a key in a slot. A match by name does not count.
+// Holders returns the nodes that have a key in a slot. A match by name does not count.
 func Holders(s *cluster.State, slot, fingerprint string) []string {
 	nodes := []string{}
 	for node, inventory := range s.Keys[slot] {
@@ -140,7 +141,7 @@ func Holders(s *cluster.State, slot, fingerprint string) []string {
 	return nodes
 }
 
-// Lost are the master escrow keys that keys in escrow need and that no node has any more.
+// Lost returns the master escrow keys that keys in escrow need and that no node has any more.
 func Lost(s *cluster.State) (list []Master) {
 	for _, m := range masters(s) {
 		if m.Keys > 0 && len(m.Nodes) == 0 {

@@ -17,10 +17,10 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// receiver is whom a key in escrow is wrapped for, as packages name it.
+// receiver is the receiver name for keys in escrow.
 const receiver = "escrow"
 
-// A wrapped key is what the cluster keeps of a key: a package with one key, of which the cluster's state is the file.
+// A wrapped is the stored copy of a key: a package with one key, kept in the cluster's state instead of a file.
 type wrapped struct {
 	ID         string      `json:"id"`
 	Source     string      `json:"source"` // node
@@ -33,7 +33,8 @@ type wrapped struct {
 
 // address binds the key to its place and to the master escrow key.
 func (w wrapped) address(clusterID string, master []byte) rewrap.Address {
-	return rewrap.Address{Header: syncpkg.Header{ID: w.ID, Cluster: clusterID, Source: w.Source, Slot: w.Slot}, Receiver: receiver, Transport: master, Bonded: true}
+	h := syncpkg.Header{ID: w.ID, Cluster: clusterID, Source: w.Source, Slot: w.Slot}
+	return rewrap.Address{Header: h, Receiver: receiver, Transport: master, Bonded: true}
 }
 
 func read(e cluster.Escrowed) (w wrapped, err error) {
@@ -54,7 +55,8 @@ func (e *Escrow) Prepare(slot string, act *acts.Act) error {
 		return acts.Refusing(err)
 	}
 	if !coverage.ForBackups(s.Slots[slot].Seats[e.h.Name()]) {
-		return acts.Refuse("keys of slot %q cannot be in escrow, because its HSM does not wrap keys: create the key without escrow, and see that backups of the HSM exist", slot)
+		return acts.Refuse("keys of slot %q cannot be in escrow, because its HSM does not wrap keys: "+
+			"create the key without escrow, and see that backups of the HSM exist", slot)
 	}
 	act.Escrow = s.Escrow.ActiveMaster()
 	master := s.Escrow.Masters[act.Escrow]
@@ -97,7 +99,7 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 	return nil
 }
 
-// label is the name of a key in escrow. People type it, so a key without a label is named by its fingerprint.
+// label returns the name of a key in escrow. Users type it, so a key without a label is named by its fingerprint.
 func label(key hsm.Key) string {
 	key.Label = cmp.Or(key.Label, key.Alias) // Java names only the certificate
 	return cmp.Or(keyforms.Packaged(key).Label, keyforms.Fingerprint(key)[:16])
@@ -132,7 +134,7 @@ func (e *Escrow) wrap(ctx context.Context, slot string, token *hsm.Token, key hs
 	return w, nil
 }
 
-// withoutRelay says what to do where the admin token cannot pass a key on.
+// withoutRelay adds the remedy to an error of the admin token as a relay.
 func withoutRelay(slot string, err error) error {
 	if errors.Is(err, rewrap.ErrNoRelay) {
 		return acts.Refuse("slot %q: %w. Allow that mechanism on the admin token, or use another node", slot, err)

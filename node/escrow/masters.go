@@ -38,7 +38,8 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor cluster.Actor, n NewMas
 	if err != nil {
 		return issuing.Created{}, err
 	}
-	act := acts.Act{Actor: actor, Permission: cluster.MayManageEscrow, Name: "escrow.create", Detail: fmt.Sprintf("master escrow key %q on node/%s", n.Label, e.h.Name()),
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageEscrow, Name: "escrow.create",
+		Detail:  fmt.Sprintf("master escrow key %q on node/%s", n.Label, e.h.Name()),
 		Outcome: fmt.Sprintf("ID %x", spec.ID)} // random, so an approval cannot cover it
 	return e.around.Issuing.Generate(ctx, n.Slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		add := &cluster.AddMaster{Key: keyforms.Fingerprint(key), Slot: n.Slot, Label: n.Label, Active: n.Active}
@@ -53,7 +54,8 @@ func (e *Escrow) CreateMaster(ctx context.Context, actor cluster.Actor, n NewMas
 			add.Public, h.public = point, point
 		}
 		if err := h.sample(ctx); err != nil {
-			return acts.Refuse("the HSM of slot %q cannot use such a key, because it does not derive keys or unwrap with them (%v): choose a slot on another HSM", n.Slot, err)
+			return acts.Refuse("the HSM of slot %q cannot use such a key, because it does not derive keys or unwrap with them (%v): "+
+				"choose a slot on another HSM", n.Slot, err)
 		}
 		_, err := e.h.Cluster.Apply(ctx, add, actor)
 		return err
@@ -95,7 +97,7 @@ func pointOf(key hsm.Key) ([]byte, error) {
 	return ec.Bytes()
 }
 
-// hasFingerprint reports whether the transport key of a master escrow key has that fingerprint. People compare the fingerprint, and
+// hasFingerprint reports whether the transport key of a master escrow key has that fingerprint. Users compare the fingerprint, and
 // keys are wrapped for the transport key.
 func hasFingerprint(transport []byte, fingerprint string) bool {
 	der := transport
@@ -113,7 +115,7 @@ func hasFingerprint(transport []byte, fingerprint string) bool {
 	return syncpkg.Key{Public: der}.Fingerprint() == fingerprint
 }
 
-// sample has a master escrow key open a package key that is wrapped for it.
+// sample checks that the master escrow key opens a new package key that is wrapped for it.
 func (h holding) sample(ctx context.Context) error {
 	exp, err := h.token.ExportBy(ctx, rewrap.SchemeOf(h.public))
 	if err != nil {
@@ -133,7 +135,7 @@ func (h holding) sample(ctx context.Context) error {
 	return err
 }
 
-// Activate has new keys wrapped for a master escrow key, and for no other one of its slot.
+// Activate makes a master escrow key the only active one of its slot.
 func (e *Escrow) Activate(ctx context.Context, actor cluster.Actor, name string) error {
 	fp, err := e.master(name)
 	if err != nil {
@@ -181,7 +183,7 @@ func named[K any](keys map[string]K, label func(K) string, name string) (fp stri
 	return fp, several
 }
 
-// UseSlot says whose active master escrow key new keys are wrapped for.
+// UseSlot selects the slot whose active master escrow key is used for new keys.
 func (e *Escrow) UseSlot(ctx context.Context, actor cluster.Actor, slot string) error {
 	_, err := e.h.Cluster.Apply(ctx, &cluster.SetEscrowSlot{Slot: slot}, actor)
 	return err

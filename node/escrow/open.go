@@ -20,29 +20,27 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// What the HSM with the master escrow key does. It may be that of another node, which is asked then.
-
-// Path is where nodes ask one another.
+// Path is the route for requests to a node that has the master escrow key.
 const Path = "/node/v1/escrow"
 
-// A question is what a node asks one that has the master escrow key: whether it opens a key, or to hand one on.
+// A question asks a node with the master escrow key to test a copy, or to rewrap one for recovery.
 type question struct {
 	Master string   `json:"master"`        // fingerprint
 	Try    *wrapped `json:"try,omitempty"` // a key that is not in escrow yet
 
-	Act       string `json:"act,omitempty"`       // that was approved: it says which key is recovered, and where to
+	Act       string `json:"act,omitempty"`       // the approved act, which names the key and its destination
 	Package   string `json:"package,omitempty"`   // id of the package that it comes in
 	Transport []byte `json:"transport,omitempty"` // key of the token that it is for, or of its relay, in the scheme of the master escrow key
 }
 
-// An answer is a package key for that token, or why there is none.
+// An answer holds the package key for that token, or an error.
 type answer struct {
 	Ephemeral  []byte `json:"ephemeral,omitempty"`
 	PackageKey []byte `json:"package_key,omitempty"`
 	Error      string `json:"error,omitempty"`
 }
 
-// openers are the nodes that can open keys in escrow now. This one comes first.
+// openers returns the nodes that can open keys in escrow now, this one first.
 func (e *Escrow) openers(s *cluster.State, master string) (open []string) {
 	slot := s.Escrow.Masters[master].Slot
 	for _, node := range Holders(s, slot, master) {
@@ -57,7 +55,7 @@ func (e *Escrow) openers(s *cluster.State, master string) (open []string) {
 	return open
 }
 
-// opener is the first of the openers, or why there is none.
+// opener returns the first of the openers, or why there is none.
 func (e *Escrow) opener(s *cluster.State, master string) (string, error) {
 	if open := e.openers(s, master); len(open) > 0 {
 		return open[0], nil
@@ -74,7 +72,7 @@ func outOfReach(s *cluster.State, master string) error {
 	return acts.Refuse("the master escrow key %q cannot be used now: slot %q must be open on %s", m.Label, m.Slot, strings.Join(nodes, " or "))
 }
 
-// ask has the nodes with the master escrow key answer a question, until one can: their HSMs may differ.
+// ask sends a request to the nodes with the master escrow key until one succeeds: their HSMs may differ.
 func (e *Escrow) ask(ctx context.Context, q question) (a answer, err error) {
 	s := e.h.State()
 	err = outOfReach(s, q.Master)
@@ -99,7 +97,7 @@ func (e *Escrow) askNode(ctx context.Context, node string, q question) (a answer
 	return a, nil
 }
 
-// try has the HSM with the master escrow key open a key and let it sign.
+// try tests a copy in an HSM that has the master escrow key.
 func (e *Escrow) try(ctx context.Context, master string, w wrapped) error {
 	_, err := e.ask(ctx, question{Master: master, Try: &w})
 	return err
@@ -123,7 +121,7 @@ func (e *Escrow) Serve(w http.ResponseWriter, r *http.Request) {
 	acts.Respond(w, http.StatusOK, a)
 }
 
-// answer opens a key in the HSM of this node. One that is in escrow is handed on only to the node for which people have approved that.
+// answer opens a key in this node's HSM. A key in escrow is rewrapped only for the node whose recovery was approved.
 func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, err error) {
 	if q.Try != nil {
 		h, err := e.holding(ctx, e.h.State(), q.Master)
@@ -142,7 +140,7 @@ func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, e
 	if err != nil {
 		return a, err
 	}
-	if !kept.Confirmed() { // else a copy of one key could be listed, approved and handed on as another
+	if !kept.Confirmed() { // otherwise a copy of one key could be listed, approved and recovered as another
 		if _, err := h.prove(ctx, act.Recovers, kept); err != nil {
 			return a, acts.Refuse("the copy of the key %q cannot be recovered: %v", acts.Clipped(kept.Label), err)
 		}
@@ -156,11 +154,12 @@ func (e *Escrow) answer(ctx context.Context, to string, q question) (a answer, e
 		return a, err
 	}
 	defer exp.Close()
-	p, err := rewrap.Address{Header: syncpkg.Header{ID: q.Package, Cluster: s.Cluster.ID, Source: to, Slot: slot}, Receiver: to, Transport: q.Transport}.Wrap(ctx, exp)
+	header := syncpkg.Header{ID: q.Package, Cluster: s.Cluster.ID, Source: to, Slot: slot}
+	p, err := rewrap.Address{Header: header, Receiver: to, Transport: q.Transport}.Wrap(ctx, exp)
 	return answer{Ephemeral: p.Ephemeral, PackageKey: p.PackageKey}, err
 }
 
-// begun finds an act that another node has begun a moment ago.
+// begun waits briefly for an act that another node has just begun.
 func (e *Escrow) begun(ctx context.Context, id string) (*cluster.State, cluster.Act) {
 	s := acts.AwaitState(ctx, e.h.Cluster, 3*time.Second, func(s *cluster.State) bool {
 		_, there := s.Acts[id]
@@ -219,7 +218,7 @@ func (h holding) open(ctx context.Context, w wrapped) (*hsm.Export, error) {
 // errUntested says nothing about a copy: another HSM may be able to test it.
 var errUntested = errors.New("the HSM with the master escrow key cannot test this key")
 
-// test opens a key as an object of the session and has it prove itself, by a challenge that no other node chooses.
+// test unwraps a key as a session object, and tests it with a challenge that no other node chooses.
 func (h holding) test(ctx context.Context, w wrapped) error {
 	in, err := keyforms.Incoming(w.Key)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A Recovery says which key comes back, and where to.
+// A Recovery names the key to recover, and its destination.
 type Recovery struct {
 	Key  string `json:"key"`            // the fingerprint or label of the key in escrow; required
 	Slot string `json:"slot,omitempty"` // the label of a slot on this node; by default the one where the key was
@@ -51,7 +51,8 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 		return nil, err
 	}
 	begin := acts.Act{Actor: actor, Permission: cluster.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
-		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s", kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin("")
+		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
+			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin("")
 	if e.schemeOf(kept) != rewrap.SchemeOf(inlet) {
 		begin.Detail += rewrap.Disclosure(e.around.Admin, max(kept.Level, s.Slots[r.Slot].Seats[e.h.Name()].Level))
 	}
@@ -71,7 +72,6 @@ func (e *Escrow) Recover(ctx context.Context, actor cluster.Actor, r Recovery) (
 	return job, nil
 }
 
-// find finds a key in escrow.
 func find(s *cluster.State, name string) (fp string, kept cluster.Escrowed, err error) {
 	fp, several := named(s.Escrow.Keys, func(k cluster.Escrowed) string { return k.Label }, name)
 	switch {
@@ -83,7 +83,7 @@ func find(s *cluster.State, name string) (fp string, kept cluster.Escrowed, err 
 	return fp, s.Escrow.Keys[fp], nil
 }
 
-// fits refuses a slot where the key would not arrive, before anybody is asked to approve it.
+// fits refuses a slot into which the key cannot be imported, before approval is requested.
 func (e *Escrow) fits(ctx context.Context, slot string, k syncpkg.Key) error {
 	objects, err := e.around.Imports.Here(ctx, slot)
 	if err != nil {
@@ -148,7 +148,7 @@ func (e *Escrow) fetch(ctx context.Context, act string, kept cluster.Escrowed, t
 	return handed[0], nil
 }
 
-// pack has the HSM with the master escrow key hand the key on to a token of this node, in a package that this node keeps.
+// pack has the key rewrapped for a token of this node, and stores the result as a package.
 func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, kept cluster.Escrowed, w wrapped) (digest string, err error) {
 	me := e.h.Name()
 	now := e.h.Now().UTC()
@@ -176,7 +176,8 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 	if err != nil {
 		return "", err
 	}
-	_, err = e.h.Cluster.Apply(ctx, &cluster.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: slot, Receivers: []string{me}, Keys: []string{w.Key.Fingerprint()},
+	_, err = e.h.Cluster.Apply(ctx, &cluster.RecordPackage{Package: cluster.Package{ID: h.ID, Slot: slot, Receivers: []string{me},
+		Keys:   []string{w.Key.Fingerprint()},
 		SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires,
 		Backup: &cluster.FromBackup{ID: act, Node: kept.Node, Made: kept.Time, Escrow: true}}}, e.h.Self())
 	if err != nil {
@@ -194,7 +195,8 @@ func (e *Escrow) Follow(ctx context.Context) {
 		s, changed := e.h.Cluster.Watch()
 		for id, p := range s.Packages {
 			_, answered := p.Receipts[e.h.Name()]
-			if p.Backup == nil || !p.Backup.Escrow || answered || time.Since(failed[id]) < followAgain || !slices.Contains(p.Receivers, e.h.Name()) || !e.h.Now().Before(p.Expires) {
+			if p.Backup == nil || !p.Backup.Escrow || answered || time.Since(failed[id]) < followAgain ||
+				!slices.Contains(p.Receivers, e.h.Name()) || !e.h.Now().Before(p.Expires) {
 				continue
 			}
 			if _, running := e.h.Jobs.On("slot/" + p.Slot); running {
@@ -227,6 +229,6 @@ func (e *Escrow) Follow(ctx context.Context) {
 }
 
 const (
-	followPause = 5 * time.Second // how long an import has to begin before Follow looks for it
+	followPause = 5 * time.Second // how long an import has to begin before Follow checks for it
 	followAgain = time.Minute     // how long it waits after one that failed: each is in the audit log
 )

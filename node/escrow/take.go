@@ -10,8 +10,8 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// Take takes a key into escrow that is on this node's token already. If it is in escrow, its certificates and its master escrow key are
-// those of today from then on.
+// Take escrows a key that is already on this node's token. If it is in escrow, the new copy has the current certificates and
+// master escrow key.
 func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
 	if err := e.h.State().CheckReplaceEscrowed(fingerprint); err != nil {
 		return acts.Refusing(err)
@@ -35,7 +35,8 @@ func (e *Escrow) Take(ctx context.Context, actor cluster.Actor, slot, fingerprin
 		if why := keyforms.ObstacleIn(k, e.h.State().Protocol()); why != "" {
 			return acts.Refuse("the key %s cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
-		act := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot, Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", label(k), acts.Short(fingerprint), e.h.Name())}
+		act := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "escrow.take", Object: "slot/" + slot,
+			Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", label(k), acts.Short(fingerprint), e.h.Name())}
 		act.Key = cluster.ActKey{Fingerprint: fingerprint, Label: label(k)}
 		if err := e.Prepare(slot, &act); err != nil {
 			return err

@@ -16,10 +16,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// How nodes with the master escrow key verify the copies that the cluster has recorded.
-
 const (
-	verifyPause = 50 * time.Millisecond // between two looks at a state that keeps changing
+	verifyPause = 50 * time.Millisecond // between two checks of a state that keeps changing
 	verifyRetry = 5 * time.Second       // after a round without a result; it doubles up to verifyMost
 	verifyMost  = time.Minute
 	verifyAgain = time.Hour       // after a failure, which may have been that of the HSM
@@ -32,7 +30,7 @@ type listed struct {
 	cluster.Escrowed
 }
 
-// Verify checks the copies that this node can open and that no other node has verified, and tells the cluster.
+// Verify checks the copies that this node can open and that no other node has verified, and reports the results.
 func (e *Escrow) Verify(ctx context.Context) {
 	tried := map[string]time.Time{} // by digest: when a copy did not pass
 	backoff := retry.Backoff{First: verifyRetry, Most: verifyMost}
@@ -95,7 +93,7 @@ func (e *Escrow) due(s *cluster.State, tried map[string]time.Time) (due []listed
 	return due
 }
 
-// report checks some copies, and tells the cluster what is new. The error is about those on which this node cannot decide now.
+// report checks some copies, and reports new results to the cluster. The error is about those that this node cannot decide now.
 func (e *Escrow) report(ctx context.Context, s *cluster.State, due []listed, tried map[string]time.Time) (undecided error) {
 	var results []cluster.EscrowResult
 	held, broken := map[string]holding{}, map[string]bool{} // by master escrow key
@@ -169,7 +167,7 @@ func (h holding) verify(ctx context.Context, fingerprint string, c cluster.Escro
 	return nil
 }
 
-// prove checks that a recorded copy is the key with a fingerprint, and is from where it is listed.
+// prove checks that a recorded copy is the key with a fingerprint, and has the listed origin.
 func (h holding) prove(ctx context.Context, fingerprint string, c cluster.Escrowed) (wrapped, error) {
 	w, err := read(c)
 	switch {
@@ -194,7 +192,7 @@ func called(name string, k syncpkg.Key) bool {
 	return name == k.Fingerprint()[:16] || slices.ContainsFunc(k.Certificates, func(c syncpkg.Certificate) bool { return c.Label == name })
 }
 
-// purposeOf is what the certificates in a copy say that its key is for; empty where it is no CA or OCSP responder key by them.
+// purposeOf returns the purpose that the certificates in a copy show, or "" unless it is a CA or OCSP responder key.
 func purposeOf(k syncpkg.Key) string {
 	in, err := keyforms.Incoming(k)
 	if err != nil { // it fails its test

@@ -16,14 +16,12 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// What pages and commands ask about keys: the replicated state, with what this node knows of the others at this moment.
-
 // Coverage compares what all nodes hold, slot by slot, as this node knows it.
 func (k *Keys) Coverage() []coverage.KeyCoverage {
 	return coverage.Of(k.h.State(), k.seen, k.h.Now())
 }
 
-// Conflict sets two keys of a slot side by side. It is no error when they are in each other's way no more.
+// Conflict compares two keys of a slot. It is no error if they no longer conflict.
 func (k *Keys) Conflict(ctx context.Context, slot, one, other string) (coverage.KeyConflict, error) {
 	if one == other {
 		return coverage.KeyConflict{}, acts.Refuse("name two different keys")
@@ -39,7 +37,7 @@ func (k *Keys) Conflict(ctx context.Context, slot, one, other string) (coverage.
 	return coverage.CompareKeys(a, b), nil
 }
 
-// Details tells of one key, by its fingerprint. The certificates are read from this node's token, where the slot is
+// Details describes the key with a fingerprint. The certificates are read from this node's token, if the slot is
 // open; of those on other nodes only the digests are known.
 func (k *Keys) Details(ctx context.Context, slot, fingerprint string) (coverage.KeyDetails, error) {
 	s := k.h.State()
@@ -75,7 +73,7 @@ func (k *Keys) Find(slot, name string) (string, error) {
 	return coverage.FindKey(k.h.State(), slot, name)
 }
 
-// onToken reads a key from this node's token, with the certificates beside it.
+// onToken reads a key and its certificates from this node's token.
 func (k *Keys) onToken(ctx context.Context, slot, print string) (hsm.Key, []hsm.Certificate, error) {
 	token, err := k.slots.Token(slot)
 	if err != nil {
@@ -103,7 +101,7 @@ func (k *Keys) onToken(ctx context.Context, slot, print string) (hsm.Key, []hsm.
 	return o.Keys[i], certs, nil
 }
 
-// peersPause is how often the other nodes are asked how they are.
+// peersPause is the interval of health checks between nodes.
 const peersPause = 2 * time.Second
 
 // Ready reports whether a key can be used on enough nodes. It answers as soon as that is so, and after wait in
@@ -124,7 +122,8 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	}
 	if k.waiters.Add(1) > coverage.MaxWaiters {
 		k.waiters.Add(-1)
-		return coverage.Readinesses{}, acts.Refuse("%d requests are already waiting for keys on %s, which is the maximum: try again in a moment", coverage.MaxWaiters, k.h.Name())
+		return coverage.Readinesses{}, acts.Refuse("%d requests are already waiting for keys on %s, which is the maximum: try again in a moment",
+			coverage.MaxWaiters, k.h.Name())
 	}
 	defer k.waiters.Add(-1)
 	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == cluster.Active { // the key may be a moment old
@@ -158,20 +157,21 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	}
 }
 
-// Accept records that a key which cannot travel stays where it is on purpose.
+// Accept records that a key which cannot be copied stays where it is on purpose.
 func (k *Keys) Accept(ctx context.Context, actor cluster.Actor, slot, fingerprint, reason string) error {
 	h, err := coverage.HeldIn(k.h.State(), slot, fingerprint)
 	if err != nil {
 		return err
 	}
 	s := k.h.State()
-	accept := &cluster.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason), NoBackup: catalog.OfKey(s, slot, fingerprint).Backup.File == ""}
+	accept := &cluster.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
+		NoBackup: catalog.OfKey(s, slot, fingerprint).Backup.File == ""}
 	s.Spare(accept)
 	_, err = k.h.Cluster.Apply(ctx, accept, actor)
 	return err
 }
 
-// ReportAgain takes an Accept back.
+// ReportAgain reverts an Accept.
 func (k *Keys) ReportAgain(ctx context.Context, actor cluster.Actor, slot, fingerprint string) error {
 	_, err := k.h.Cluster.Apply(ctx, &cluster.ReportKeyAgain{Slot: slot, Key: fingerprint}, actor)
 	return err

@@ -15,10 +15,10 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// A token need not tell which key an object is (hsm.Doubt). What cannot be undone waits until that is certain.
+// A token may leave in doubt which key an object is (hsm.Doubt). Irreversible actions wait until that is certain.
 
-// orderable refuses to have a key destroyed everywhere that no node is certain of. An order stands for good, and would take
-// each later key that is called the same.
+// orderable refuses an order to destroy a key that no node has identified. An order is permanent, and would also destroy
+// each later key with the same names.
 func orderable(s *cluster.State, slot, fp string) error {
 	var doubt error
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
@@ -34,7 +34,7 @@ func orderable(s *cluster.State, slot, fp string) error {
 	return doubt
 }
 
-// changeable refuses to change a key on its own token while it is in doubt which one it is. Names are enough there.
+// changeable refuses to change a key whose identity is in doubt. On its own token, names are enough to identify it.
 func changeable(h cluster.Held, node string) error {
 	if d, _ := coverage.DoubtOf(h); d.Code != 0 && d.Code != hsm.DoubtNames {
 		return acts.Refuse("nothing was changed, because %s is not certain which key this is: %s", node, d)
@@ -42,7 +42,7 @@ func changeable(h cluster.Held, node string) error {
 	return nil
 }
 
-// DestroyCertain destroys keys by an order that names them by what they are.
+// DestroyCertain destroys keys for an order, and refuses those that only their names identify.
 func DestroyCertain(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 	changed := make([]hsm.Changed, len(keys))
 	var sure []hsm.Key
@@ -67,8 +67,8 @@ func DestroyCertain(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hs
 	return changed, nil
 }
 
-// Lingers says why a key that is to be destroyed here may still be on the token, although it was not found there or was
-// destroyed just now; it is empty when it is gone for certain.
+// Lingers returns why a key that is to be destroyed here may still be on the token, although it was not found or was
+// just destroyed. It returns "" if the key is certainly gone.
 func Lingers(s *cluster.State, slot, me, fp string, objects hsm.Objects) string {
 	order, _ := s.Destruction(slot, fp)
 	if why := MayBe(s.Keys[slot][me].Keys, fp, order.Key, order.Time, objects); why != "" {
@@ -80,8 +80,8 @@ func Lingers(s *cluster.State, slot, me, fp string, objects hsm.Objects) string 
 	return ""
 }
 
-// MayBe says which object of a token may still be a key that was seen there until some time. known are the keys that the node has
-// told of.
+// MayBe returns why an object of a token may still be the key that was there until some time, or "". known are the keys
+// that the node has reported.
 func MayBe(known map[string]cluster.Held, fp string, was cluster.Held, until time.Time, objects hsm.Objects) string {
 	for _, k := range objects.Keys {
 		now := keyforms.Fingerprint(k)
@@ -93,7 +93,7 @@ func MayBe(known map[string]cluster.Held, fp string, was cluster.Held, until tim
 		case k.Doubt.Code == 0 && keyforms.Nameprint(k) == fp:
 			return fmt.Sprintf("the key has since proved its identity: order that the key with the fingerprint %s is destroyed", acts.Short(now))
 		case k.Doubt.Code == 0 || string(k.Class) != was.Class || k.Kind() != was.Type:
-		case listed && before.Since.Before(until): // beside it, so it is another one
+		case listed && before.Since.Before(until): // both existed at once, so it is another key
 		default:
 			return fmt.Sprintf("the key %s may be it: %s", k.Name(), k.Doubt)
 		}

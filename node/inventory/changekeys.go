@@ -14,8 +14,9 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// Change finds keys on the token and changes them, batch by batch, as an act. Keys that are not there are in no result.
-func (k *Keys) Change(ctx context.Context, label string, deed acts.Act, prints []string, f func(*hsm.Token, context.Context, []hsm.Key) ([]hsm.Changed, error)) (map[string]hsm.Changed, error) {
+// Change finds keys on the token and changes them in batches, as one act. Keys that are not there have no result.
+func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []string,
+	f func(*hsm.Token, context.Context, []hsm.Key) ([]hsm.Changed, error)) (map[string]hsm.Changed, error) {
 	token, err := k.slots.Token(label)
 	if err != nil {
 		return nil, err
@@ -29,7 +30,7 @@ func (k *Keys) Change(ctx context.Context, label string, deed acts.Act, prints [
 		wanted[fp] = true
 	}
 	listedAs := keyforms.Fingerprint
-	if deed.Actor.Kind != cluster.ByNode { // people see an ML-DSA key under its names until all nodes are upgraded; orders never go by those
+	if act.Actor.Kind != cluster.ByNode { // users see an ML-DSA key under its names until all nodes are upgraded; orders never use those
 		former := keyforms.Formerly(objects)
 		listedAs = func(k hsm.Key) string {
 			fp := keyforms.Fingerprint(k)
@@ -49,12 +50,12 @@ func (k *Keys) Change(ctx context.Context, label string, deed acts.Act, prints [
 	if len(keys) == 0 {
 		return results, nil
 	}
-	var unchanged error // of some keys, which the record of the act says, and the results
-	begin := deed.Begin("")
-	if deed.Actor.Kind != cluster.ByNode {
+	var unchanged error // of some keys; it is in the act's record and in the results
+	begin := act.Begin("")
+	if act.Actor.Kind != cluster.ByNode {
 		begin.Keys = cluster.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)
 	}
-	err = k.h.Acts.DoAs(ctx, deed.Actor, begin, func() error {
+	err = k.h.Acts.DoAs(ctx, act.Actor, begin, func() error {
 		for batch := range slices.Chunk(keys, hsm.MaxBatch) {
 			changed, err := f(token, ctx, batch)
 			if err != nil {
@@ -76,7 +77,7 @@ func (k *Keys) Change(ctx context.Context, label string, deed acts.Act, prints [
 	return results, err
 }
 
-// unchangedOf sums up what was not done.
+// unchangedOf joins the errors in results.
 func unchangedOf(results map[string]hsm.Changed) error {
 	var errs []error
 	for _, fp := range slices.Sorted(maps.Keys(results)) {

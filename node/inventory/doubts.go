@@ -14,12 +14,12 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// doubts are what this node does not believe at the first look, or remembers of its token besides what a look shows.
+// doubts holds the state of keys across scans: changes that are not reported at once, and keys that the token refused to wrap.
 type doubts struct {
 	mu     sync.Mutex
-	unseen map[heldKey]time.Time  // keys that were there before, since when no look has shown them
+	unseen map[heldKey]time.Time  // known keys, and since when scans have missed them
 	bare   map[heldKey]time.Time  // new private keys without a public key, since when they are there
-	stuck  map[heldKey]obstructed // keys that the token did not give out, though nothing on them says so
+	stuck  map[heldKey]obstructed // keys that the token refused to wrap, although their attributes allow it
 }
 
 type heldKey struct{ slot, fingerprint string }
@@ -30,16 +30,16 @@ type obstructed struct {
 }
 
 const (
-	// goneAfter is how long a key must not be seen before it counts as removed: a program that gives the private and then the
-	// public key another ID leaves a key in between that nobody recognizes, and a key that counts as removed is not sent back
-	// by itself. What a module fails to show while others write is looked for by the worker already.
+	// goneAfter is how long a key must be missing before it counts as removed. A program that changes the ID of the private
+	// and then the public key leaves an unrecognizable key in between, and a removed key is not copied back automatically.
+	// The worker already retries for objects that a module fails to show while others write.
 	goneAfter = 60 * time.Millisecond
 
-	// bareFor is how long a new private key may be without its public key before the cluster is told. Programs make the two one
-	// after the other, and without the second the key would be known by another fingerprint for a moment.
+	// bareFor is how long a new private key may lack its public key before it is reported. Programs create the two in turn,
+	// and without the second the key would briefly have another fingerprint.
 	bareFor = time.Second
 
-	// stuckFor is how long a key that its token did not give out is not tried again, unless the module is restarted.
+	// stuckFor is how long a key that its token refused to wrap is not tried again, unless the module is restarted.
 	stuckFor = 10 * time.Minute
 )
 
@@ -47,8 +47,7 @@ func newDoubts() doubts {
 	return doubts{unseen: map[heldKey]time.Time{}, bare: map[heldKey]time.Time{}, stuck: map[heldKey]obstructed{}}
 }
 
-// removed says which of the keys that a look did not show have been unseen for so long that they are gone, and
-// when to look again for the others.
+// removed returns the missing keys that now count as gone, and when to scan again for the others.
 func (d *doubts) removed(slot string, missing []string, shown func(fp string) bool, now time.Time) (gone []string, again time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -73,8 +72,7 @@ func (d *doubts) removed(slot string, missing []string, shown func(fp string) bo
 	return gone, again
 }
 
-// early are the new keys that are not told to the cluster yet, because their public keys may still come, and when to look
-// again for them.
+// early returns the new keys that are not reported yet, because their public keys may still come, and when to scan again.
 func (d *doubts) early(slot string, held, known map[string]cluster.Held, now time.Time) (early map[string]bool, again time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -85,7 +83,7 @@ func (d *doubts) early(slot string, held, known map[string]cluster.Held, now tim
 		}
 	}
 	for fp, h := range held {
-		if _, told := known[fp]; told || h.Obstacle != coverage.ObstaclePublic {
+		if _, reported := known[fp]; reported || h.Obstacle != coverage.ObstaclePublic {
 			continue
 		}
 		k := heldKey{slot, fp}
@@ -101,8 +99,8 @@ func (d *doubts) early(slot string, held, known map[string]cluster.Held, now tim
 	return early, again
 }
 
-// obstruct remembers that the token does not give out a key. A module that ended meanwhile says nothing about the key.
-// Nor does an object that is gone: another program may be changing it, and the next listing tells.
+// obstruct remembers that the token refused to wrap a key. It ignores a module that ended meanwhile, and an object that is
+// gone: another program may be changing it, and the next scan will show that.
 func (d *doubts) obstruct(slot, fp string, why error, now time.Time) {
 	if tokens.Interrupted(why) || errors.Is(why, hsm.NoKey) {
 		return
@@ -112,14 +110,14 @@ func (d *doubts) obstruct(slot, fp string, why error, now time.Time) {
 	d.stuck[heldKey{slot, fp}] = obstructed{acts.Line(coverage.ObstacleWithheld + ": " + why.Error()), now.Add(stuckFor)}
 }
 
-// released forgets which keys the token of a slot did not give out: its policy may be another one by now.
+// released forgets the keys that a slot's token refused to wrap, because its policy may have changed.
 func (d *doubts) released(slot string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.stuck, func(k heldKey, _ obstructed) bool { return k.slot == slot })
 }
 
-// held is a key with what is remembered of it.
+// held returns h with its remembered obstacle.
 func (d *doubts) held(slot string, h cluster.Held, now time.Time) cluster.Held {
 	d.mu.Lock()
 	defer d.mu.Unlock()

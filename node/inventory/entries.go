@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A change is what this node writes to one key in order to follow other nodes. It is stored until the cluster knows the result.
+// A change is a write to one key that follows other nodes. It is stored until the cluster knows the result.
 type change struct {
 	reconcile.Change
 	Basis time.Time `json:"basis"` // Held.CertsSince of the report that it starts from
@@ -90,8 +90,8 @@ func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label stri
 	return h
 }
 
-// lastReport returns the latest report on a key by the nodes that see one token. Otherwise one of them would take what another has
-// written for the change of a program.
+// lastReport returns the latest report on a key by the nodes that see one token. Otherwise one of them would mistake a
+// write of another for a program's change.
 func lastReport(state *cluster.State, label, me string, known cluster.Held) cluster.Held {
 	for _, other := range coverage.SameTokens(state.Slots[label])[me] {
 		if h := state.Keys[label][other].Keys[known.Fingerprint]; !h.Entry.IsZero() && h.CertsSince.After(known.CertsSince) {
@@ -114,7 +114,7 @@ func (k *Keys) following(label string, s *scan, h cluster.Held) bool {
 	return h.Entry.IsZero() && k.follower.made(label, h)
 }
 
-// An Edit changes keys on a token so that they follow other nodes. The slot is not looked at until End is called.
+// An Edit changes keys on a token so that they follow other nodes. The slot is not scanned until End is called.
 type Edit struct {
 	Token   *hsm.Token
 	Objects hsm.Objects
@@ -141,14 +141,14 @@ func (k *Keys) Edit(ctx context.Context, label string, fingerprints []string) (*
 	return e, nil
 }
 
-// End lets the slot be looked at again.
+// End lets scans of the slot resume.
 func (e *Edit) End() {
 	e.keys.begin(e.scan, time.Time{})
 	e.scan.looking.Unlock()
-	signal(e.scan.wake) // the next look publishes the rest
+	signal(e.scan.wake) // the next scan publishes the rest
 }
 
-// report may fail, because people import packages on nodes that are cut off. A later look reports then.
+// report may fail, because users import packages on nodes that are cut off. A later scan reports then.
 func (e *Edit) report(ctx context.Context) {
 	if e.scan.settled || !e.keys.h.Cluster.Status().Quorum {
 		return
@@ -168,7 +168,7 @@ func (e *Edit) Entry(fp string) (reconcile.Entry, bool) {
 	return e.keys.versioned(state, entries.In(state, state.Slots[e.label], e.keys.h.Now()), e.label, e.scan, h).Entry.Decode(), true
 }
 
-// Write stores what keys are to become, calls write, and reports the result. write returns the keys that it has changed without error.
+// Write journals the target entries, calls write, and reports the result. write returns the keys that it has changed without error.
 func (e *Edit) Write(ctx context.Context, to map[string]reconcile.Entry, write func() (done []string, err error)) error {
 	k, s := e.keys, e.scan
 	known, changes := k.h.State().Keys[e.label][k.h.Name()].Keys, maps.Clone(s.changes)

@@ -28,7 +28,7 @@ func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []strin
 	}
 	if !s.settled {
 		_, err = k.report(ctx, label, s, token)
-		signal(s.wake) // the next look publishes the rest
+		signal(s.wake) // the next scan publishes the rest
 	}
 	return Listing{token, objects, k.h.State()}, err
 }
@@ -47,7 +47,7 @@ func (k *Keys) reread(ctx context.Context, label string, s *scan, fingerprints [
 	return token, objects, err
 }
 
-// Pause keeps a slot from being looked at until resume is called. Otherwise a look that began before this node changed a key
+// Pause suspends the scans of a slot until resume is called. Otherwise a scan that began before this node changed a key
 // could end after it, and report the earlier state as a new change.
 func (k *Keys) Pause(label string) (resume func()) { return k.lockScan(label).looking.Unlock }
 

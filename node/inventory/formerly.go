@@ -12,7 +12,7 @@ import (
 // Programs before cluster.ProtocolMLDSA list ML-DSA keys by their names, so an upgrade changes the fingerprint of such a key. That
 // must not look as if the key had been deleted.
 
-// formerly has, by fingerprint, what keys were listed under; see keyforms.Formerly.
+// formerly maps the fingerprints of keys to their former ones; see keyforms.Formerly.
 type formerly map[string]string
 
 // keep leaves keys under the fingerprints that the cluster knows, as long as some node would take the change for a deletion.
@@ -29,7 +29,7 @@ func (f formerly) keep(held, known map[string]cluster.Held, protocol int) {
 	}
 }
 
-// tell adds to reports which of the removed keys are still there.
+// tell marks the removed keys in reports that are still there under a new fingerprint.
 func (f formerly) tell(reports []*cluster.ReportKeys, protocol int) {
 	if protocol < cluster.ProtocolMLDSA {
 		return

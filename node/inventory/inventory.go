@@ -1,5 +1,5 @@
-// Package inventory knows which keys are on this node's tokens: it looks at them again and again, tells the cluster what has changed,
-// and changes keys where people say so.
+// Package inventory tracks the keys on this node's tokens: it scans them periodically, reports changes to the cluster,
+// and renames and removes keys on request.
 package inventory
 
 import (
@@ -21,21 +21,21 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// Keys is which keys this node holds, and which node of the cluster holds which.
+// Keys maintains this node's key inventory, and answers queries about the keys of all nodes.
 type Keys struct {
 	h     *acts.Host
 	slots Slots
 	seen  func(node string) acts.Seen
 	wake  chan struct{}
 
-	Saw func(slot string, o hsm.Objects) // gets what is on a token whenever that changed; set before Watch
+	Saw func(slot string, o hsm.Objects) // called with a token's content whenever it changed; set before Watch
 
-	Changed func(slot, what string) // is told when somebody has renamed a key here
+	Changed func(slot, what string) // called when a user has renamed a key here
 
 	mu    sync.Mutex
 	scans map[string]*scan // by slot label
 
-	intended map[string]string // what keys are for that were just created, by fingerprint
+	intended map[string]string // the purposes of keys that were just created, by fingerprint
 
 	waiters atomic.Int32 // of Ready
 
@@ -53,11 +53,11 @@ type Slots interface {
 	MayRename(ctx context.Context, slot string) error
 }
 
-// A scan is what the last look at a token found.
+// A scan holds the last known content of a token, and the state of scanning it.
 type scan struct {
 	wake    chan struct{}
-	written chan struct{} // the files of the module were
-	looking sync.Mutex    // one look at a time: what an older one found is never told after a newer one
+	written chan struct{} // signals a write to the module's files
+	looking sync.Mutex    // serializes scans, so that an older result is never reported after a newer one
 
 	serial     string
 	protocol   int // of the cluster then
@@ -81,11 +81,11 @@ type scan struct {
 	receives bool // there is a transport key
 	lost     bool // there was one, and the slot does not know yet
 
-	// These belong to Keys.mu.
+	// These are guarded by Keys.mu.
 	followed bool
 	cost     time.Duration // of a round that finds nothing new
-	begun    time.Time     // when the look began that is under way
-	unlisted int           // keys that are more than the cluster lists
+	begun    time.Time     // when the running scan began
+	unlisted int           // the number of keys beyond the cluster's limit
 }
 
 func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
@@ -93,7 +93,8 @@ func New(h *acts.Host, slots Slots, seen func(node string) acts.Seen) *Keys {
 	if err != nil {
 		h.Log.Error("what is remembered of keys that follow other nodes cannot be read", "error", err)
 	}
-	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*scan{}, intended: map[string]string{}, doubts: newDoubts(), follower: follower, marks: newMarks(h)}
+	return &Keys{Changed: func(string, string) {}, h: h, slots: slots, seen: seen, wake: make(chan struct{}, 1), scans: map[string]*scan{},
+		intended: map[string]string{}, doubts: newDoubts(), follower: follower, marks: newMarks(h)}
 }
 
 // scan finds the scan of a slot. The caller holds mu.
@@ -106,7 +107,7 @@ func (k *Keys) scan(label string) *scan {
 	return s
 }
 
-// Look looks at a slot now, and returns once the cluster knows what is there.
+// Look scans a slot now, and returns once the cluster has the result.
 func (k *Keys) Look(ctx context.Context, label string) error {
 	k.mu.Lock()
 	s := k.scan(label)
@@ -115,7 +116,7 @@ func (k *Keys) Look(ctx context.Context, label string) error {
 	return err
 }
 
-// look looks at a slot and reports to the cluster. depth and limit are those of hsm.Token.LookWithin.
+// look scans a slot and reports to the cluster. depth and limit are those of hsm.Token.LookWithin.
 func (k *Keys) look(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
 	s.looking.Lock()
 	defer s.looking.Unlock()
@@ -139,13 +140,13 @@ func (k *Keys) tokenOf(label string, s *scan) (*hsm.Token, error) {
 		return nil, err
 	}
 	protocol := k.h.State().Protocol()
-	if s.serial != token.Serial || s.protocol != protocol { // what is told depends on who has to understand it
+	if s.serial != token.Serial || s.protocol != protocol { // reports depend on the protocol
 		s.serial, s.protocol, s.generation, s.held = token.Serial, protocol, 0, nil
 	}
 	return token, nil
 }
 
-// lookNow is look for who holds s.looking.
+// lookNow scans a slot and reports to the cluster. The caller holds s.looking.
 func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
 	token, err := k.tokenOf(label, s)
 	if err != nil {
@@ -199,7 +200,7 @@ func (k *Keys) remember(label string, s *scan, objects hsm.Objects) {
 	s.keyless.found = s.memo.Keyless(objects)
 }
 
-// publish reports a scan to the cluster and to the slot, and returns when to look again at the latest.
+// publish reports a scan to the cluster and to the slot, and returns the latest time for the next scan.
 func (k *Keys) publish(ctx context.Context, label string, s *scan, token *hsm.Token) (time.Time, error) {
 	again, err := k.report(ctx, label, s, token)
 	if err == nil {
@@ -221,7 +222,7 @@ func (k *Keys) publish(ctx context.Context, label string, s *scan, token *hsm.To
 	return retry.Soonest(again, marked), nil
 }
 
-// report tells the cluster what differs from what it knows of this node, and returns when to look again at the latest.
+// report sends the cluster the differences from its record of this node, and returns the latest time for the next scan.
 func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Token) (again time.Time, err error) {
 	state, now := k.h.State(), time.Now()
 	if _, ok := state.Slots[label].Seats[k.h.Name()]; !ok {
@@ -272,11 +273,11 @@ func (k *Keys) report(ctx context.Context, label string, s *scan, token *hsm.Tok
 	return retry.Soonest(again, later), k.forgetChanges(label, s)
 }
 
-// lookHangs is longer than a look at 5,000 objects takes on a busy machine. Only then is one that has not ended told of;
-// until the module counts as hung, it may take another while.
+// lookHangs is longer than a scan of 5,000 objects takes on a busy machine. A longer one is reported as overdue, although
+// the module may not count as hung yet.
 const lookHangs = 30 * time.Second
 
-// Hanging are the slots at which a look has begun long ago and not ended.
+// Hanging returns the slots whose scan has been running for too long.
 func (k *Keys) Hanging() (list []acts.Overdue) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -288,7 +289,7 @@ func (k *Keys) Hanging() (list []acts.Overdue) {
 	return list
 }
 
-// Unlisted counts, by slot, the keys on this node's tokens that are more than the cluster can list.
+// Unlisted counts, by slot, the keys on this node's tokens beyond the cluster's limit.
 func (k *Keys) Unlisted() map[string]int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -301,7 +302,7 @@ func (k *Keys) Unlisted() map[string]int {
 	return more
 }
 
-// reportData tells the cluster what differs from what it knows of this node's data objects, where they travel.
+// reportData reports changes to this node's data objects, if the slot copies them.
 func (k *Keys) reportData(ctx context.Context, label string, s *scan) error {
 	state, me := k.h.State(), k.h.Name()
 	slot := state.Slots[label]
@@ -316,14 +317,14 @@ func (k *Keys) reportData(ctx context.Context, label string, s *scan) error {
 	return nil
 }
 
-// Intend says what a key is for that was just created, until its certificate says so. The next look tells the cluster, which remembers it.
+// Intend sets the purpose of a new key until its certificate shows it. The next scan reports it, and the cluster remembers it.
 func (k *Keys) Intend(fingerprint, kind string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.intended[fingerprint] = kind
 }
 
-// meant adds what a key is for, as the cluster knows or somebody has just said, if it has no certificate or an undecided one.
+// meant adds a key's purpose from the cluster or from Intend, if it has no certificate or an undecided one.
 func (k *Keys) meant(s *cluster.State, label string, h cluster.Held, undecided bool) cluster.Held {
 	if h.Class != cluster.PrivateKey {
 		return h
@@ -358,8 +359,8 @@ func heldIn(held map[string]cluster.Inventory, fingerprint string) bool {
 	return false
 }
 
-// Obstruct remembers that a token did not give out a key, so that other nodes send it.
+// Obstruct remembers that a token refused to wrap a key, so that other nodes send it.
 func (k *Keys) Obstruct(slot, fp string, why error) { k.doubts.obstruct(slot, fp, why, time.Now()) }
 
-// Follower remembers which keys are like those of other nodes.
+// Follower returns the record of the keys that were changed to match other nodes.
 func (k *Keys) Follower() *Follower { return k.follower }

@@ -19,8 +19,8 @@ import (
 	"github.com/keyferry/keyferry/node/issuing"
 )
 
-// What people do about a conflict: one of two keys with the same ID or label gets other names on this node's token, or
-// is removed from it. The program never does either by itself.
+// Users resolve a conflict between two keys with the same ID or label by renaming or removing one on this node's token.
+// Keyferry never does either automatically.
 
 // NewNames are the names that a key gets. Empty ones stay as they are.
 type NewNames struct {
@@ -33,14 +33,14 @@ type idError struct{ error }
 
 func (e idError) Unwrap() error { return e.error }
 
-// AboutID tells whether Rename has refused the new ID, so that a form can say it there.
+// AboutID reports whether Rename has refused the new ID, so that a form can show the error at that field.
 func AboutID(err error) bool {
 	_, ok := errors.AsType[idError](err)
 	return ok
 }
 
-// Rename gives a key on this node's token other names, with its public key and its certificates. Other nodes
-// follow where the slot's keys travel without people who carry packages. Names that another key of the slot has are refused.
+// Rename renames a key on this node's token, with its public key and its certificates. Other nodes follow if the slot
+// copies keys automatically. Names that another key of the slot has are refused.
 func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprint string, n NewNames) error {
 	n.ID = strings.ToLower(n.ID)
 	id, err := n.check()
@@ -63,13 +63,14 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	if err := k.slots.MayRename(ctx, slot); err != nil {
 		return err
 	}
-	rename := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.rename", Object: "slot/" + slot, Renamed: cluster.KeyNames{Label: n.Label, ID: n.ID},
-		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
+	rename := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
+		Renamed: cluster.KeyNames{Label: n.Label, ID: n.ID},
+		Detail:  fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
 	return k.changeOne(ctx, slot, rename, fingerprint, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		if len(keys) > 1 {
 			return nil, acts.Refuse("the token of %s has the key %d times: first remove the extra copies with your own tools", k.h.Name(), len(keys))
 		}
-		if id == nil { // names that stay are those on the token: the cluster may list them cut
+		if id == nil { // take unchanged names from the token: the cluster may list them truncated
 			id = keys[0].ID
 		}
 		err := token.Rename(ctx, keys[0], id, cmp.Or(label, keys[0].Label, keys[0].Alias))
@@ -80,9 +81,8 @@ func (k *Keys) Rename(ctx context.Context, actor cluster.Actor, slot, fingerprin
 	})
 }
 
-// RemoveHere removes a key from this node's token, for good, with its public key and its certificates. name is the
-// label of the key here, or its ID where it has none, as its author has typed it. The last copy in the cluster is
-// removed only when that is said, too.
+// RemoveHere permanently removes a key from this node's token, with its public key and its certificates. name is the user's
+// confirmation: the key's label here, or its ID if it has none. The last copy in the cluster is removed only if last is set.
 func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, fingerprint, name string, last bool) error {
 	s := k.h.State()
 	h, err := k.here(s, slot, fingerprint)
@@ -95,9 +95,11 @@ func (k *Keys) RemoveHere(ctx context.Context, actor cluster.Actor, slot, finger
 	same := coverage.SameTokens(s.Slots[slot])
 	others := same.Without(k.h.Name(), same.Sharers(s.Keys[slot], k.h.Name(), h))
 	if len(others) == 0 && !last {
-		return acts.Refuse("%s. Once removed, it %s: confirm that you want this", onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint), catalog.FallbackOf(s, slot, fingerprint).Words())
+		return acts.Refuse("%s. Once removed, it %s: confirm that you want this",
+			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint), catalog.FallbackOf(s, slot, fingerprint).Words())
 	}
-	remove := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
+	remove := acts.Act{Actor: actor, Permission: cluster.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
+		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
 		remove.Detail += " and node/" + other
 	}
@@ -124,9 +126,10 @@ func onlyHere(held map[string]cluster.Inventory, same coverage.Tokens, node, fin
 	return fmt.Sprintf("the key on %s matches by name only and may be a different key. This one counts as the last copy", coverage.ListOf(alike))
 }
 
-// changeOne does something about one key on this node's token, as an act, and tells the cluster what is there now.
-func (k *Keys) changeOne(ctx context.Context, slot string, deed acts.Act, fingerprint string, f func(*hsm.Token, context.Context, []hsm.Key) ([]hsm.Changed, error)) error {
-	results, err := k.Change(ctx, slot, deed, []string{fingerprint}, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
+// changeOne applies f to one key on this node's token, as an act, and reports the token's new content.
+func (k *Keys) changeOne(ctx context.Context, slot string, act acts.Act, fingerprint string,
+	f func(*hsm.Token, context.Context, []hsm.Key) ([]hsm.Changed, error)) error {
+	results, err := k.Change(ctx, slot, act, []string{fingerprint}, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		changed, err := f(token, ctx, keys)
 		for _, c := range changed {
 			if err == nil && c.Err != nil {
@@ -154,7 +157,7 @@ func (k *Keys) changeOne(ctx context.Context, slot string, deed acts.Act, finger
 	return nil
 }
 
-// here finds a key on this node, as the node has reported it, or says why nothing can be done about it here.
+// here returns this node's record of a key, or why the key cannot be changed here.
 func (k *Keys) here(s *cluster.State, slot, fingerprint string) (cluster.Held, error) {
 	if _, err := coverage.HeldIn(s, slot, fingerprint); err != nil {
 		return cluster.Held{}, err
@@ -170,7 +173,7 @@ func (k *Keys) here(s *cluster.State, slot, fingerprint string) (cluster.Held, e
 	return h, err
 }
 
-// free refuses names that would make a conflict with another key of the slot, on whichever node.
+// free refuses names that would conflict with another key of the slot, on any node.
 func free(held map[string]cluster.Inventory, h cluster.Held, n NewNames) error {
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, other := range held[node].Keys {

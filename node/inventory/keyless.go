@@ -18,16 +18,17 @@ const protocolKeyless = 4
 // certificates one after the other.
 const keylessFor = 2 * time.Second
 
-// leftBehind is the obstacle of a certificate that has, or had, to do with a key of the slot.
-const leftBehind = "it is from a key of this slot, and was left behind by a renewal, a deletion or a change of its ID: delete it, or add it on each node that needs it"
+// leftBehind is the obstacle of a certificate that belongs, or belonged, to a key of the slot.
+const leftBehind = "it is from a key of this slot, and was left behind by a renewal, a deletion or a change of its ID: " +
+	"delete it, or add it on each node that needs it"
 
 // keyless are the certificates on a token that belong to no key.
 type keyless struct {
 	found map[string]hsm.Certificate // by digest
-	since map[string]time.Time       // when those were first seen that the cluster does not know
+	since map[string]time.Time       // when each unreported one was first seen
 }
 
-// reportKeyless tells the cluster what has changed about certificates without a key, and returns when to look again.
+// reportKeyless reports changes to certificates without a key, and returns when to scan again.
 func (k *Keys) reportKeyless(ctx context.Context, label string, s *scan) (again time.Time, err error) {
 	state, me := k.h.State(), k.h.Name()
 	slot := state.Slots[label]
@@ -87,7 +88,7 @@ func listedElsewhere(held map[string]cluster.Inventory, digest string) bool {
 	return false
 }
 
-// A keyHistory is what the cluster remembers of the keys of a slot and of their certificates.
+// A keyHistory indexes the current and former keys and certificates of a slot.
 type keyHistory struct {
 	keys   map[string]bool // fingerprints of keys that are there or were
 	former map[string]bool // certificates that were removed from a key, or whose key was removed

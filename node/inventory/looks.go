@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Nudge has all open slots looked at now.
+// Nudge triggers a scan of all open slots.
 func (k *Keys) Nudge() { signal(k.wake) }
 
 func signal(c chan struct{}) {
@@ -20,13 +20,13 @@ func signal(c chan struct{}) {
 	}
 }
 
-// terms decide what a look reports. When they change, the slot is looked at again, even if its token is the same.
+// terms holds the settings that affect a report. When they change, the slot is scanned again, even if its token is the same.
 type terms struct {
 	protocol int
 	policy   uint64 // version of the slot's synchronization policy
 }
 
-// Watch has each open slot of this node followed separately, so that a slow module keeps no other waiting.
+// Watch scans each open slot of this node in its own goroutine, so that a slow module delays no other.
 func (k *Keys) Watch(ctx context.Context) {
 	var followers sync.WaitGroup
 	defer followers.Wait()
@@ -59,7 +59,7 @@ func (k *Keys) Watch(ctx context.Context) {
 	}
 }
 
-// Written causes a look at the slot whose token was written to, or at all slots of the module if serial is empty.
+// Written triggers a scan of the slot whose token was written to, or of all slots of the module if serial is empty.
 func (k *Keys) Written(module, serial string) {
 	for _, label := range k.slots.Active() {
 		if m, err := k.slots.Module(label); err != nil || m.Name() != module {
@@ -73,7 +73,7 @@ func (k *Keys) Written(module, serial string) {
 	}
 }
 
-// follow looks at a slot again and again, as long as it is open.
+// follow scans a slot repeatedly while it is open.
 func (k *Keys) follow(ctx context.Context, label string, s *scan) {
 	var p pace
 	logged := ""
@@ -86,12 +86,12 @@ func (k *Keys) follow(ctx context.Context, label string, s *scan) {
 			continue
 		}
 		p.fail(time.Now())
-		if err.Error() != logged && ctx.Err() == nil { // and not each second
+		if err.Error() != logged && ctx.Err() == nil { // log it once
 			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", label, "error", err)
 		}
 		logged = err.Error()
 	}
-	k.h.Overdue.Tried(acts.DueKeys, label, nil) // a closed slot is told of as such
+	k.h.Overdue.Tried(acts.DueKeys, label, nil) // a closed slot is reported separately
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s.followed, s.unlisted = false, 0
@@ -116,7 +116,7 @@ func (k *Keys) exchangeCosts(s *scan, cost time.Duration) (others []time.Duratio
 	return others
 }
 
-// await waits for the next look at a slot, and returns its depth.
+// await waits for the next scan of a slot, and returns its depth.
 func (k *Keys) await(ctx context.Context, s *scan, p *pace) hsm.Depth {
 	at, depth := p.next(time.Now(), len(k.slots.Active()))
 	due, rested := time.After(time.Until(at)), time.After(time.Until(p.rested))

@@ -22,24 +22,24 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// Where other nodes follow deletions, this node must tell a key that a program has deleted from one that is gone with its token:
-// initialized again, exchanged, or restored from an old copy. So it writes a new mark on the token after each new key, in the
-// label of Keyferry's own key there. A token that shows the mark and not the key has had the key, and lost it since.
+// If other nodes follow deletions, this node must distinguish a key that a program has deleted from one that is gone with its
+// token: reinitialized, replaced, or restored from an old copy. So after each new key it writes a new mark into the label of
+// Keyferry's own key. A token that shows the mark but not the key has had the key, and lost it since.
 
-// A mark is what this node knows to be on a token together with some keys.
+// A mark records a label on a token, and the keys that were there with it.
 type mark struct {
 	Slot   string   `json:"slot"`
 	Serial string   `json:"serial"` // of the token
 	Text   string   `json:"text"`
 	Next   string   `json:"next,omitempty"` // that is just being written, and may be there already
-	Keys   []string `json:"keys"`           // what was seen beside it: see covering
+	Keys   []string `json:"keys"`           // the keys that were seen with it: see covering
 }
 
 func (m mark) on(token *hsm.Token, own hsm.Key) bool {
 	return m.Serial == token.Serial && own.Label != "" && (own.Label == m.Text || own.Label == m.Next)
 }
 
-// covering names a key as it is on a token, and the key with its certificates.
+// covering returns the digests that a mark stores for a key: one of the key, and one of the key with its certificates.
 func covering(h cluster.Held) []string {
 	brief := func(s string) string {
 		sum := sha256.Sum256([]byte(s))
@@ -58,10 +58,10 @@ type marks struct {
 
 	mu     sync.Mutex
 	known  map[string]*markedSlot
-	taking map[string]int // by slot: removals by order of a person, which are no deletions by a program
+	taking map[string]int // by slot: running removals by a user, which are not deletions by a program
 }
 
-// A markedSlot is a mark in memory. It belongs to who holds scan.looking.
+// A markedSlot is a mark in memory. It is guarded by scan.looking.
 type markedSlot struct {
 	mark
 	covered map[string]bool
@@ -113,13 +113,10 @@ func (k *markedSlot) covers(h cluster.Held) bool {
 	return true
 }
 
-// removing forgets the mark of a slot until the returned function is called: what a person has removed from the token was not
-// deleted by another program. Nothing says so either if the node stops in between.
+// removing forgets the mark of a slot until done is called, so that a user's removal is not taken for a program's deletion,
+// even if the node stops in between.
 func (k *Keys) removing(slot string) (done func(), err error) {
-	k.mu.Lock()
-	s := k.scan(slot)
-	k.mu.Unlock()
-	s.looking.Lock() // a mark that is just being written is remembered
+	s := k.lockScan(slot) // waits for a mark that is being written
 	defer s.looking.Unlock()
 	m := k.marks
 	if err := m.h.Store.Drop(store.Marks, slot); err != nil {
@@ -143,7 +140,7 @@ func (m *marks) taken(slot string) bool {
 	return m.taking[slot] > 0
 }
 
-// ownKey is the key on a slot's token whose label has the mark.
+// ownKey returns the key on a slot's token whose label has the mark.
 func ownKey(o hsm.Objects) (hsm.Key, bool) {
 	list, err := tokens.TransportKeysIn(o)
 	if err != nil || len(list) == 0 {
@@ -165,7 +162,7 @@ func (m *marks) follows(s *cluster.State, label string) bool {
 	return slot.Sync.Deletions > 0 && slot.Takes(me) && (len(same) == 0 || same[0] == me)
 }
 
-// renewMark writes a new mark on a token that has keys which the present one does not cover, and returns when to look again. The
+// renewMark writes a new mark on a token that has keys which the current one does not cover, and returns when to scan again. The
 // caller holds scan.looking.
 func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (again time.Time, err error) {
 	s := m.h.State()
@@ -176,7 +173,7 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 	if err != nil {
 		return again, err
 	}
-	if !m.follows(s, label) { // and what comes and goes meanwhile is not known later
+	if !m.follows(s, label) { // changes in the meantime are not tracked
 		return again, m.forgetAll(k)
 	}
 	known := s.Keys[label][m.h.Name()].Keys
@@ -197,7 +194,7 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 		k.seen = known
 		return again, nil
 	}
-	if importing, err := journal.Importing(m.h.Store, label); err != nil || importing { // it looks again when it ends
+	if importing, err := journal.Importing(m.h.Store, label); err != nil || importing { // the end of the import triggers a scan
 		return again, err
 	}
 	began := time.Now()
@@ -217,7 +214,7 @@ func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (
 	return again, nil
 }
 
-// forget drops from a mark what is gone by now. If it comes back, it needs a new mark: the token may be restored from a copy that
+// forget drops removed keys from a mark. A key that comes back needs a new mark: the token may be restored from a copy that
 // was made in between.
 func (m *marks) forget(k *markedSlot, there map[string]bool) error {
 	left := k.mark
@@ -243,7 +240,7 @@ func (m *marks) forgetAll(k *markedSlot) error {
 	return nil
 }
 
-// write puts a new mark on a token, and remembers what is there with it. Nothing is written while Keyferry's own key is being created.
+// write puts a new mark on a token, and records the keys that are there. Nothing is written while Keyferry's own key is being created.
 func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known map[string]cluster.Held) (written bool, err error) {
 	before, err := token.Objects(ctx, 0, true)
 	if err != nil {
@@ -254,7 +251,7 @@ func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *ma
 		return false, nil
 	}
 	next := mark{Slot: label, Serial: token.Serial, Next: string(own.ID) + " " + hex.EncodeToString(random(8))}
-	if k.on(token, own) { // what was there with the mark before is covered by the next one, too
+	if k.on(token, own) { // the new mark also covers the keys of the old one
 		next.Text = own.Label
 		for _, h := range known {
 			for _, c := range covering(h) {
@@ -304,9 +301,10 @@ func random(n int) []byte {
 	return b
 }
 
-// deleted are those of some keys that another program has surely deleted from the token, or whose certificates it has. ours
+// deleted returns those of prints whose key or certificates another program has certainly deleted from the token. ours
 // reports whether this node has removed the certificates itself. The caller holds scan.looking.
-func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, prints []string, ours func(cluster.Held) bool) ([]string, error) {
+func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, prints []string,
+	ours func(cluster.Held) bool) ([]string, error) {
 	if len(prints) == 0 || !m.follows(s, label) || m.taken(label) {
 		return nil, nil
 	}
@@ -343,8 +341,9 @@ func moved(was, now cluster.Held) bool {
 	return slices.ContainsFunc(now.Astray.List(), func(digest string) bool { return slices.Contains(was.Certs.List(), digest) })
 }
 
-// tellDeleted adds to reports which of their keys another program has deleted, or whose certificates.
-func (m *marks) tellDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*cluster.ReportKeys, ours func(cluster.Held) bool) error {
+// tellDeleted marks the keys in reports that another program has deleted, or whose certificates it has deleted.
+func (m *marks) tellDeleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, reports []*cluster.ReportKeys,
+	ours func(cluster.Held) bool) error {
 	known := s.Keys[label][m.h.Name()].Keys
 	var prints []string
 	for _, r := range reports {

@@ -8,8 +8,6 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// What people decide about a key everywhere. Each node does it on its own token.
-
 // Destroy orders every node to destroy a key. It is named by its fingerprint, and by its label as the author saw it.
 func (k *Keys) Destroy(ctx context.Context, actor cluster.Actor, slot, fingerprint, label, reason string) error {
 	if err := orderable(k.h.State(), slot, fingerprint); err != nil {
@@ -25,7 +23,7 @@ func (k *Keys) Restore(ctx context.Context, actor cluster.Actor, slot, node stri
 	return err
 }
 
-// Destroyed are the orders to destroy keys everywhere, the newest first.
+// Destroyed returns the orders to destroy keys everywhere, the newest first.
 func (k *Keys) Destroyed() []cluster.Destruction {
 	return coverage.Destructions(k.h.State())
 }

@@ -8,25 +8,25 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/retry"
 )
 
-// How often tokens are looked at. A new key should be known within a second, and an idle node should use less than 2 % of one core.
-// A search finds what has come and gone. A round compares the names of the known objects, in as many looks as it takes.
+// The pacing of scans. A new key should be known within a second, and an idle node should use less than 2 % of one core.
+// A search finds added and removed objects. A round compares the names of the known objects, in as many scans as it takes.
 const (
-	// lookFloor is the shortest pause between looks that nothing has caused.
+	// lookFloor is the shortest pause between periodic scans.
 	lookFloor = 250 * time.Millisecond
 	// lookSoon is the longest pause after which a new key is still known within a second.
 	lookSoon = 750 * time.Millisecond
 	// lookMost limits the pause between rounds, so that no slot is forgotten.
 	lookMost = 10 * time.Minute
-	// lookLimit is how long one look compares names. A new key waits that long at most for a round.
+	// lookLimit is how long one scan compares names. A new key waits that long at most for a round.
 	lookLimit = 100 * time.Millisecond
-	// lookShare is the part of a core for the rounds of all slots while nothing changes.
+	// lookShare is the share of a core for the rounds of all slots while nothing changes.
 	lookShare = 1.0 / 160
-	// lookFound is the part for searches between rounds, in modules without files.
+	// lookFound is the share for searches between rounds, in modules without files.
 	lookFound = 1.0 / 160
-	// lookChanged is the part for the rounds of a slot during lookBusy after a change, when more are likely.
+	// lookChanged is the share for the rounds of a slot during lookBusy after a change, when more are likely.
 	lookChanged = 1.0 / 20
 	lookBusy    = 10 * time.Second
-	// lookWritten is the part for looks while writes continue, after lookBurst looks in a row were overtaken by writes.
+	// lookWritten is the share for scans while writes continue, after lookBurst scans in a row were overtaken by writes.
 	lookWritten = 1.0 / 4
 	lookBurst   = 3
 	// lookWatched multiplies the pause between idle rounds if files are watched. They cover writes that the kernel does not
@@ -34,14 +34,14 @@ const (
 	lookWatched = 8
 	// lookDevice divides the time spent waiting for a module: a network HSM costs this machine nothing, but has other work.
 	lookDevice = 10
-	// lookBeside is what a look costs besides the module's work: messages between daemon and worker, and the comparison with
+	// lookBeside is the cost of a scan besides the module's work: messages between daemon and worker, and the comparison with
 	// the cluster's state.
 	lookBeside = time.Millisecond
-	// lookFailed is the pause after a look that failed, and between checks for slots that were opened.
+	// lookFailed is the pause after a failed scan, and between checks for slots that were opened.
 	lookFailed = time.Second
 )
 
-// lookCost is what counts of a look's effort.
+// lookCost converts the effort of a scan into its cost for pacing.
 func lookCost(e hsm.Effort) time.Duration { return max(e.CPU, e.Time/lookDevice) + lookBeside }
 
 // period returns how often work of some cost can be done with a part of a core.
@@ -49,31 +49,31 @@ func period(cost time.Duration, part float64) time.Duration {
 	return time.Duration(float64(cost) / part)
 }
 
-// An outcome is what a look means for the next one.
+// An outcome holds the results of a scan that affect the next one.
 type outcome struct {
 	cost      time.Duration
 	changed   bool
-	overtaken bool      // the token was written to again before the look ended
+	overtaken bool      // the token was written to again before the scan ended
 	more      bool      // the round is not finished
 	again     time.Time // when a doubt can be decided; zero if there is none
 }
 
-// A pace decides when one slot is looked at.
+// A pace decides when one slot is scanned.
 type pace struct {
 	watched   bool // the module reports writes
 	last      outcome
 	overtaken int       // searches in a row
-	changed   time.Time // when a look last found something, or followed a write
-	searched  time.Time // when a look last searched
+	changed   time.Time // when a scan last found something, or followed a write
+	searched  time.Time // when a scan last searched
 	due       time.Time // of the next round
-	rested    time.Time // from when writes cause a look again
+	rested    time.Time // from when writes trigger a scan again
 
 	spent  time.Duration // by the current round
 	round  time.Duration // the usual cost of a round
 	search time.Duration // the usual cost of a search
 }
 
-// record notes a look that has just ended. others are the costs of a round in the other open slots.
+// record notes a scan that has just ended. others are the costs of a round in the other open slots.
 func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.Duration) {
 	inRound := depth != hsm.LookFound || p.last.more
 	if depth == hsm.LookMore && !o.changed { // no search: it decides no doubt, and must not delay the next new key
@@ -122,13 +122,13 @@ func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duratio
 	p.due = now.Add(pause)
 }
 
-// fail notes a look that failed.
+// fail notes a failed scan.
 func (p *pace) fail(now time.Time) {
 	p.last, p.searched = outcome{}, now
 	p.due, p.rested = now.Add(lookFailed), now.Add(lookFailed)
 }
 
-// next returns when the next look is due if nothing is written, and its depth. slots is how many are open.
+// next returns when the next scan is due if nothing is written, and its depth. slots is the number of open ones.
 func (p *pace) next(now time.Time, slots int) (time.Time, hsm.Depth) {
 	search := p.last.again
 	if !p.watched {
@@ -144,7 +144,7 @@ func (p *pace) next(now time.Time, slots int) (time.Time, hsm.Depth) {
 	return p.due, hsm.LookNames
 }
 
-// usual is a moving average: other work on the machine may disturb one look.
+// usual returns a moving average, because other work on the machine may disturb one scan.
 func usual(before, cost time.Duration) time.Duration {
 	if before == 0 {
 		return cost
@@ -154,8 +154,8 @@ func usual(before, cost time.Duration) time.Duration {
 
 func bounded(pause time.Duration) time.Duration { return min(max(lookFloor, pause), lookMost) }
 
-// pauseFor is the pause of a slot among all that are looked at: each takes an equal part of lookShare, and what those
-// do not need which are quick to look at is for the others.
+// pauseFor returns the pause between the rounds of one slot. Each slot gets an equal part of lookShare, and cheap slots
+// leave their unused part to the others.
 func pauseFor(cost time.Duration, all []time.Duration) time.Duration {
 	left := lookShare
 	for i, c := range slices.Sorted(slices.Values(all)) {

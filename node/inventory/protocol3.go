@@ -14,8 +14,8 @@ import (
 
 // This file is for clusters in which some node still speaks protocol 3. Entries replace it (entries.go).
 
-// A Follower remembers the keys that were made like those of another node. Their token may not keep all of it, and looks in
-// between while that goes on; neither may seem to be a change that the others are to follow.
+// A Follower remembers the keys that were changed to match another node. Their token may not store the change exactly, and
+// scans see intermediate states; neither must be reported as a change that others follow.
 type Follower struct {
 	store *store.Store
 
@@ -25,13 +25,13 @@ type Follower struct {
 	void map[heldKey]bool // stored, and changed by a program since
 }
 
-// A followed is what is told of a key as long as nobody else changes it.
+// A followed holds the values to report for a key until a program changes it.
 type followed struct {
 	Slot  string    `json:"slot"`
 	Key   string    `json:"key"`          // fingerprint
 	Like  string    `json:"like"`         // digest of what is stored with it at the other node; empty: its own
 	Since time.Time `json:"since"`        // when that was last changed
-	Is    string    `json:"is,omitempty"` // what the token has made of it; empty where the node stopped before it was known
+	Is    string    `json:"is,omitempty"` // the digest as the token has stored it; empty if the node stopped before it was known
 }
 
 func (f followed) id() string { return f.Slot + "/" + f.Key }
@@ -45,7 +45,7 @@ func newFollower(s *store.Store) (*Follower, error) {
 	return f, err
 }
 
-// Begin remembers which keys are being made like those of another node, by their fingerprints.
+// Begin records the keys that are being changed to match another node, by fingerprint.
 func (f *Follower) Begin(slot string, to map[string]cluster.Held) error {
 	for fp, h := range to {
 		l := followed{Slot: slot, Key: fp, Like: h.Stored, Since: h.StoredSince}
@@ -60,7 +60,7 @@ func (f *Follower) Begin(slot string, to map[string]cluster.Held) error {
 	return nil
 }
 
-// End notes what came of it. A key that could not be changed as it should is told as it was, so that it is tried again.
+// End records the results. A key whose change failed is reported as it was, so that it is tried again.
 func (f *Follower) End(slot string, was, is map[string]cluster.Held, failed map[string]bool) error {
 	var errs []error
 	for fp := range was {
@@ -80,7 +80,7 @@ func (f *Follower) End(slot string, was, is map[string]cluster.Held, failed map[
 	return errors.Join(errs...)
 }
 
-// made reports whether a key is as this node has made it, like that of another one.
+// made reports whether a key is still as this node has changed it.
 func (f *Follower) made(slot string, h cluster.Held) bool {
 	k := heldKey{slot, h.Fingerprint}
 	f.mu.Lock()
@@ -89,7 +89,7 @@ func (f *Follower) made(slot string, h cluster.Held) bool {
 	return follows && (f.busy[k] || l.Is == "" || l.Is == h.Stored)
 }
 
-// Told is how a key is told of.
+// Told returns a key as it is reported to the cluster.
 func (f *Follower) Told(slot string, h cluster.Held) cluster.Held {
 	k := heldKey{slot, h.Fingerprint}
 	f.mu.Lock()
@@ -101,7 +101,7 @@ func (f *Follower) Told(slot string, h cluster.Held) cluster.Held {
 	case l.Is == "" && !f.busy[k]:
 		l.Is = h.Stored
 		f.like[k] = l
-	case l.Is != h.Stored && !f.busy[k]: // somebody has changed it since
+	case l.Is != h.Stored && !f.busy[k]: // a program has changed it since
 		delete(f.like, k)
 		f.void[k] = true
 		return h
