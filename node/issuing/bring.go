@@ -20,15 +20,14 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// A BroughtKey is a private key from a file. Who read the file has wrapped it for the token, so this program never has it in plaintext.
+// A BroughtKey is a private key from a file. The client has wrapped it for the token, so the daemon never has it in plaintext.
 type BroughtKey struct {
 	NewKey
 	hsm.Carried
 	Public []byte `json:"public"` // the public key, as SubjectPublicKeyInfo in DER: EC, Ed25519, ML-DSA, or RSA with at least 2048 bits
 }
 
-// Receiver is the public key for which private keys are wrapped that people bring to a slot: a P-521 point, or an RSA key where
-// the HSM has no ECDH.
+// Receiver returns the public key for which clients wrap the keys that they import: a P-521 point, or RSA if the HSM has no ECDH.
 func (i *Issuing) Receiver(ctx context.Context, slot string) ([]byte, error) {
 	k, err := i.receiver(ctx, slot)
 	return k.Public, err
@@ -57,7 +56,7 @@ func (i *Issuing) receiver(ctx context.Context, slot string) (tokens.TransportKe
 	return keys[at], nil
 }
 
-// key describes the key as it is to be on the token.
+// key validates b and returns the key to create on the token.
 func (b BroughtKey) key() (hsm.Key, error) {
 	public, err := pubkey.Parse(b.Public)
 	if err != nil || public.Type == pubkey.X25519 {
@@ -79,7 +78,8 @@ func (b BroughtKey) key() (hsm.Key, error) {
 	if err != nil {
 		return hsm.Key{}, err
 	}
-	key := hsm.Key{Class: hsm.PrivateKey, Type: public.Type, Bits: public.Bits, Curve: public.Curve, ID: id, Label: b.Label, Public: b.Public, Usage: hsm.UseSign, Sensitive: true, Extractable: true,
+	key := hsm.Key{Class: hsm.PrivateKey, Type: public.Type, Bits: public.Bits, Curve: public.Curve, ID: id, Label: b.Label, Public: b.Public,
+		Usage: hsm.UseSign, Sensitive: true, Extractable: true,
 		PublicObject: true, PublicUsage: hsm.UseVerify, PublicStored: hsm.Stored{ID: id, Label: b.Label}}
 	if b.Decrypt {
 		key.Usage |= decrypts(public.Type)
@@ -93,9 +93,10 @@ func (b BroughtKey) key() (hsm.Key, error) {
 	return key, nil
 }
 
-// unwrap has a token open the key, which proves itself there.
+// unwrap unwraps the key in the token, which proves there that it matches the public key.
 func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport tokens.TransportKey, key hsm.Key) error {
-	opened, err := token.Import(ctx, hsm.Envelope{Transport: transport.Ref, Ephemeral: b.Ephemeral, Context: hsm.CarriedContext(transport.Public, b.Ephemeral, b.Public), PackageKey: b.PackageKey, Scheme: transport.Scheme})
+	opened, err := token.Import(ctx, hsm.Envelope{Transport: transport.Ref, Ephemeral: b.Ephemeral,
+		Context: hsm.CarriedContext(transport.Public, b.Ephemeral, b.Public), PackageKey: b.PackageKey, Scheme: transport.Scheme})
 	if err != nil {
 		return err
 	}
@@ -115,7 +116,7 @@ func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport toke
 	return err
 }
 
-// Bring puts a private key from a file on this node's token. Inside the token it proves that it is the one that was announced.
+// Bring imports a private key from a file into this node's token, which verifies it against the announced public key.
 func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b BroughtKey) (Created, error) {
 	key, err := b.key()
 	if err != nil {
@@ -170,7 +171,7 @@ func (i *Issuing) Bring(ctx context.Context, actor cluster.Actor, slot string, b
 	return made, err
 }
 
-// decrypts is what a key may do besides signing, where a program decrypts with it.
+// decrypts returns the usage that a key of this type needs to decrypt.
 func decrypts(kind string) hsm.Usage {
 	if kind == pubkey.RSA {
 		return hsm.UseDecrypt | hsm.UseUnwrap

@@ -8,19 +8,19 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
-// A Brief is what lists show of a certificate.
+// A Brief holds the fields of a certificate that lists show.
 type Brief struct {
 	SHA256  string
 	Key     string // fingerprint of the key that it certifies
 	Subject string
 	Name    string    // the common name, if the subject has one
 	Serial  string    // hexadecimal
-	Due     time.Time // from then on it should be renewed
+	Due     time.Time // when renewal becomes due
 	Ends    time.Time
 	CA      bool
 }
 
-// briefOf returns nil for what cannot be read.
+// briefOf returns nil if der cannot be parsed.
 func briefOf(der []byte) *Brief {
 	c, err := certs.Parse(der)
 	if err != nil {
@@ -34,8 +34,8 @@ func briefOf(der []byte) *Brief {
 		Due: c.NotAfter.Add(-min(before, c.NotAfter.Sub(c.NotBefore)/3)), Ends: c.NotAfter, CA: c.IsCA()}
 }
 
-// A Catalog has the certificates that this node last read from a token. The replicated state has only their digests. A digest always
-// means the same certificate, so an old catalog can lack one, but is never wrong.
+// A Catalog holds the certificates that this node last read from a token; the replicated state has only their digests. It is indexed
+// by digest, so a stale catalog may be incomplete but is never wrong.
 type Catalog map[string]*Brief
 
 // Add adds a certificate.

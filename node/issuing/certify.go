@@ -12,8 +12,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// An Order says which certificate a key is to get, and from whom. Without an issuer, the first certificate is self-signed and
-// a renewal has the same issuer as before.
+// An Order specifies a certificate for a key, and its issuer. Without an issuer, the first certificate is self-signed and a renewal
+// has the same issuer as before.
 type Order struct {
 	Wanted
 	IssuerSlot string `json:"issuer_slot,omitempty"` // the slot of the CA key that signs, on this node
@@ -71,7 +71,7 @@ func (i *Issuing) Certify(ctx context.Context, actor cluster.Actor, slot, finger
 	})
 }
 
-// about begins the detail of an act for the key.
+// about returns the start of the detail of an act on the key.
 func (h held) about() string {
 	return fmt.Sprintf("for key %s, fingerprint %s", h.key.Name(), acts.Short(h.named().Fingerprint))
 }
@@ -96,7 +96,8 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 		return h, nil, err
 	}
 	if d.self && useOf(d.cert) == ForOCSP && !(d.sameIssuer() && useOf(d.old) == ForOCSP) {
-		return h, nil, fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: choose that CA key, or create a request")}
+		return h, nil, fieldError{"use", invalid("the certificate of an OCSP responder has to be signed by the CA whose certificates it answers for: " +
+			"choose that CA key, or create a request")}
 	}
 	if err := i.checkReplaces(h, o.Replaces); err != nil {
 		return h, nil, err
@@ -109,7 +110,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor cluster.Actor, slot, fin
 	if err != nil {
 		return h, nil, err
 	}
-	if !d.self && d.cert.OldRoot() { // below another CA it has to say that it is one
+	if !d.self && d.cert.OldRoot() { // under another CA it needs the CA extensions
 		d.cert.Extensions = withProfile(d.cert.Extensions, ForCA, NoLimit)
 	}
 	if !d.cert.Extensions.Has(certs.SubjectKeyID) && (d.old == nil || d.cert.IsCA() && !d.old.IsCA()) {
@@ -148,7 +149,7 @@ func (i *Issuing) checkReplaces(h held, seen string) error {
 	return nil
 }
 
-// certifiedOn is another node on which a key has a certificate: somebody may have created it there a moment ago.
+// certifiedOn returns another node on which the key has a certificate, which may be too new to have been copied here.
 func (i *Issuing) certifiedOn(slot, fingerprint string) string {
 	held := i.h.State().Keys[slot]
 	for _, node := range slices.Sorted(maps.Keys(held)) {

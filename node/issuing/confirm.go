@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// Unconfirmed is the refusal of an import that a person has to confirm.
+// Unconfirmed is the error for an import that the user has to confirm.
 type Unconfirmed struct {
 	Before       *Certificate // nil where the key has none on this node
 	After        Certificate
@@ -39,9 +39,10 @@ func (i *Issuing) unconfirmed(h held, chain []*certs.Certificate, consequences [
 	return acts.Refusing(u)
 }
 
-var keysFor = map[string]string{cluster.UseCA: "a CA key", cluster.UseOCSP: "an OCSP responder key", cluster.UseOther: "a key for other purposes", cluster.UseEscrow: "a master escrow key"}
+var keysFor = map[string]string{cluster.UseCA: "a CA key", cluster.UseOCSP: "an OCSP responder key",
+	cluster.UseOther: "a key for other purposes", cluster.UseEscrow: "a master escrow key"}
 
-// purposeOf returns what the cluster takes the key for once it has c.
+// purposeOf returns the purpose that the cluster assigns to the key once it has c.
 func (h held) purposeOf(c *certs.Certificate) string {
 	if c.OldRoot() {
 		return h.purpose()
@@ -70,12 +71,13 @@ func (i *Issuing) checkPurpose(slot string, act acts.Act) error {
 	policy, found := i.h.State().UnenforcedPolicy(act.Name)
 	if found && (act.Name == "certificate.import" || act.Name == "certificate.issue") &&
 		slices.ContainsFunc(act.Kinds, func(kind string) bool { return i.changesPurpose(slot, act.Key.Fingerprint, kind) }) {
-		return acts.Refuse("this certificate changes what the key is for, which needs approval under the policy on %s. That cannot be requested while a node runs an older program: upgrade all nodes first", policy)
+		return acts.Refuse("this certificate changes what the key is for, which needs approval under the policy on %s. "+
+			"That cannot be requested while a node runs an older program: upgrade all nodes first", policy)
 	}
 	return nil
 }
 
-// consequences returns what a person has to confirm before c replaces the key's certificate.
+// consequences returns what the user has to confirm before c replaces the key's certificate.
 func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate, earlier bool) (list []string, err error) {
 	fingerprint, now := keyforms.Fingerprint(h.key), i.h.Now()
 	if h.purpose() != i.h.State().KeyKind(h.slot, fingerprint) { // the cluster decides about approvals, so it has to know the current certificate
@@ -109,7 +111,8 @@ func (i *Issuing) consequences(ctx context.Context, h held, c *certs.Certificate
 		list = append(list, breaks(old, c)...)
 		issued, err := i.issuedBy(h)
 		if serialNamed(old, issued) && (old.Serial.Cmp(c.Serial) != 0 || !old.Issuer.Equal(c.Issuer)) {
-			list = append(list, fmt.Sprintf("certificates that the key has issued appear to name the serial number of the current certificate, %x, so they do not verify under the new one", old.Serial))
+			list = append(list, fmt.Sprintf("certificates that the key has issued appear to name the serial number of the current certificate, %x, "+
+				"so they do not verify under the new one", old.Serial))
 		}
 		return list, err
 	}

@@ -30,10 +30,10 @@ type NewKey struct {
 	Decrypt bool `json:"decrypt,omitempty"`
 	// Uncertified is true if the key gets no certificate in Keyferry, because the program that uses it has its own, or needs none.
 	Uncertified bool `json:"uncertified,omitempty"`
-	// Kind is what the key is for: cluster.UseCA, cluster.UseOCSP or cluster.UseOther. The default is the first of these that the
+	// Kind is the purpose of the key: cluster.UseCA, cluster.UseOCSP or cluster.UseOther. The default is the first of these that the
 	// slot allows.
 	Kind string `json:"use,omitempty"`
-	// Escrow is whether to put the key into escrow, too. If that is not possible, no key is stored.
+	// Escrow also puts the key into escrow. If that is not possible, no key is stored.
 	Escrow bool `json:"escrow,omitempty"`
 }
 
@@ -118,9 +118,10 @@ func (i *Issuing) created(slot string, key hsm.Key) Created {
 	return Created{slot, i.h.Name(), key.Kind(), key.Label, hex.EncodeToString(key.ID), keyforms.Fingerprint(key)}
 }
 
-// accept records that a new key stays where it is, as its author has decided. Without that it is reported as missing elsewhere.
+// accept records that a new key is meant to stay on its device, so that it is not reported as missing on other nodes.
 func (i *Issuing) accept(ctx context.Context, actor cluster.Actor, made Created) {
-	accept := &cluster.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label), Reason: "It was created as not extractable.", NoBackup: true}
+	accept := &cluster.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label),
+		Reason: "It was created as not extractable.", NoBackup: true}
 	i.h.State().Spare(accept)
 	if _, err := i.h.Cluster.Apply(ctx, accept, actor); err != nil {
 		i.h.Log.Warn("a key that is not extractable was not accepted as such", "slot", made.Slot, "key", made.Fingerprint, "error", err)
@@ -159,7 +160,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 	return i.created(slot, key), err
 }
 
-// CheckLabel refuses labels that people cannot read or enter again.
+// CheckLabel refuses labels that users cannot read or type.
 func CheckLabel(label string) error {
 	switch {
 	case len(label) > hsm.MaxLabel:
@@ -172,7 +173,7 @@ func CheckLabel(label string) error {
 	return nil
 }
 
-// ErrID is about the ID that somebody has entered, and not about the label.
+// ErrID marks an error about the ID of a key, as opposed to its label.
 var ErrID = errors.New("the ID cannot be used")
 
 type idError struct{ error }
@@ -180,7 +181,7 @@ type idError struct{ error }
 func (e idError) Unwrap() error        { return e.error }
 func (e idError) Is(target error) bool { return target == ErrID }
 
-// newID decodes an ID, or makes one. Eight bytes are as short as people want to type them, and never twice the same.
+// newID decodes an ID, or generates one. Eight bytes are short enough to type, and long enough to be unique.
 func newID(text string) ([]byte, error) {
 	if text == "" {
 		id := make([]byte, 8)
@@ -230,8 +231,8 @@ func (i *Issuing) free(ctx context.Context, token *hsm.Token, slot string, spec 
 	return nil
 }
 
-// expect writes on the token, on any node's copy of it, that a key is to have a certificate with a subject: PKCS#11 has an attribute for
-// that. A module that does not let it be changed loses the reminder only.
+// expect marks a key as awaiting a certificate by setting the subject of its public key object, which is copied to other nodes. If
+// the module refuses, only the reminder is lost.
 func (i *Issuing) expect(ctx context.Context, slot string, token *hsm.Token, key hsm.Key, subject certs.Name) {
 	if token.Profile().NoCertificates {
 		i.expectKept(ctx, held{node: i, slot: slot, key: key})
@@ -244,7 +245,7 @@ func (i *Issuing) expect(ctx context.Context, slot string, token *hsm.Token, key
 	}
 }
 
-// adapt changes what stands beside one key.
+// adapt applies one adaptation to the token.
 func adapt(ctx context.Context, token *hsm.Token, a hsm.Adaptation) error {
 	changed, err := token.Adapt(ctx, []hsm.Adaptation{a})
 	if errors.Is(err, hsm.Stale) { // a signature on a TPM may need a restart
@@ -265,7 +266,7 @@ func clipped(s string, most int) string {
 	return s
 }
 
-// waits reports whether a key is to have a certificate and has none yet.
+// waits reports whether a key awaits its first certificate.
 func waits(o hsm.Objects, k hsm.Key) bool {
 	return k.Class == hsm.PrivateKey && k.PublicObject && len(k.PublicStored.Subject) > 0 && !identity.IsOwn(k.ID) &&
 		!slices.ContainsFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, k.ID) })

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-const clockSlack = 5 * time.Minute // certificates are valid from a little before now, since clocks differ
+const clockSlack = 5 * time.Minute // certificates are backdated by this, since clocks differ
 
 // noEnd is the end of a certificate that does not expire (RFC 5280, section 4.1.2.5).
 var noEnd = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
@@ -25,7 +25,7 @@ type draft struct {
 	old  *certs.Certificate // that it renews, or nil
 
 	by     held // the key that signs
-	self   bool // that is the certificate's own key
+	self   bool // by is the certificate's own key
 	signer crypto.Signer
 
 	days       int
@@ -33,7 +33,7 @@ type draft struct {
 	keptSerial bool
 
 	notes, warnings []string
-	record          acts.Act // what its act says besides the certificate
+	record          acts.Act // its act, without the certificate
 }
 
 func (d *draft) note(format string, args ...any) {
@@ -44,7 +44,7 @@ func (d *draft) warn(format string, args ...any) {
 	d.warnings = append(d.warnings, fmt.Sprintf(format, args...))
 }
 
-// blank returns an unsigned certificate that says nothing about a key yet.
+// blank returns an unsigned certificate without extensions.
 func blank(subject certs.Name, publicKey []byte) *certs.Certificate {
 	return &certs.Certificate{Version: 3, Subject: subject, PublicKey: publicKey}
 }
@@ -142,7 +142,7 @@ func (h held) algorithm(publicKey, earlier []byte) ([]byte, error) {
 	return certs.ChooseAlgorithm(publicKey, earlier)
 }
 
-// nameAuthority makes the authority key identifier refer to the issuer's current certificate, in the form that it had.
+// nameAuthority points the authority key identifier at the issuer's current certificate, keeping its form.
 func (d *draft) nameAuthority() {
 	c, issuer := d.cert, d.issuer()
 	a, id := c.Extensions.Authority(), issuer.Extensions.KeyID()

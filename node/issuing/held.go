@@ -19,7 +19,7 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// A held key is one on this node's token, with what else is there.
+// A held value is a key on this node's token, with the token's objects and the key's certificate chain.
 type held struct {
 	node    *Issuing
 	slot    string
@@ -79,7 +79,7 @@ func certifiable(k hsm.Key) error {
 	return acts.Refuse("this key cannot have a certificate: its public key is not on the token. Add it there, with the same ID")
 }
 
-// named is the key as an act names it.
+// named returns the key's identity for an act.
 func (h held) named() cluster.ActKey {
 	return cluster.ActKey{Fingerprint: keyforms.Fingerprint(h.key), Label: keyforms.Packaged(h.key).Label}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Consent is what a person says to an import with consequences.
+// A Consent confirms an import that has consequences.
 type Consent struct {
 	Confirm  bool   `json:"confirm,omitempty"`  // proceed even if that changes what the key is for, or breaks what it has issued
 	Replaces string `json:"replaces,omitempty"` // SHA-256 of the certificate that the key must have now, or NoCertificate; by default any
@@ -28,7 +28,7 @@ func (i *Issuing) Import(ctx context.Context, actor cluster.Actor, slot, fingerp
 	return i.ImportWith(ctx, actor, slot, fingerprint, file, Consent{})
 }
 
-// ImportWith is Import with a person's consent.
+// ImportWith is Import with the user's consent.
 func (i *Issuing) ImportWith(ctx context.Context, actor cluster.Actor, slot, fingerprint string, file []byte, consent Consent) error {
 	list, err := identity.CertificatesDER(file)
 	if err != nil {
@@ -63,7 +63,8 @@ func FindKept(list []Kept, sha256 string) (Kept, error) {
 	case len(digits) < fewest || len(list) > 1:
 		return Kept{}, invalid("name the certificate by its SHA-256, or by at least its first %d digits", fewest)
 	case len(list) == 0:
-		return Kept{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("no such certificate with the SHA-256 %.64q is kept for this key: list its certificates again", sha256)})
+		message := fmt.Sprintf("no such certificate with the SHA-256 %.64q is kept for this key: list its certificates again", sha256)
+		return Kept{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
 	}
 	return list[0], nil
 }
@@ -88,7 +89,8 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 		return err
 	}
 	if seen := strings.ToLower(consent.Replaces); seen != "" && seen != h.current() && (seen != NoCertificate || len(h.chain) > 0) {
-		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was done: the certificate of the key has changed in the meantime. Check it, then try again"})
+		return acts.Refusing(&cluster.Error{Code: cluster.Changed,
+			Message: "nothing was done: the certificate of the key has changed in the meantime. Check it, then try again"})
 	}
 	chain, err := h.choose(brought, earlier)
 	if err != nil {
@@ -110,7 +112,8 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 		about += ", which becomes " + keysFor[h.purposeOf(own)]
 	}
 	// Approvals are bound to the detail, which therefore names the exact certificate.
-	parts := slices.Insert(partsOf(own), 2, Part{Name: "SHA-256", Values: []string{own.SHA256()}}, Part{Name: "Serial number", Values: []string{own.Serial.Text(16)}},
+	parts := slices.Insert(partsOf(own), 2, Part{Name: "SHA-256", Values: []string{own.SHA256()}},
+		Part{Name: "Serial number", Values: []string{own.Serial.Text(16)}},
 		Part{Name: "Valid until", Values: []string{day(own.NotAfter)}}, Part{Name: "Issuer", Values: []string{own.Issuer.String()}})
 	for _, c := range chain[1:] {
 		parts = append(parts, Part{Name: "With issuer", Values: []string{c.Subject.String(), "SHA-256 " + c.SHA256()}})
@@ -119,7 +122,7 @@ func (i *Issuing) install(ctx context.Context, actor cluster.Actor, slot, finger
 	return i.change(ctx, slot, what, act, func(ctx context.Context) error { return h.store(ctx, chain) })
 }
 
-// choose returns the chain that the key has with the certificates that were brought. These may be issuers only.
+// choose returns the key's chain with the imported certificates, which may be issuers only.
 func (h held) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certificate, error) {
 	now := h.node.h.Now()
 	early := func(c *certs.Certificate) bool { return c.NotBefore.After(now.Add(clockSlack)) }
@@ -136,14 +139,15 @@ func (h held) choose(brought []*certs.Certificate, earlier bool) ([]*certs.Certi
 	})
 	switch {
 	case issuersOnly && (foreign >= 0 || !slices.ContainsFunc(brought, h.isAbove)):
-		return nil, acts.Refuse("this certificate is for another key: %s. The key %s needs one that was issued for its own request", brought[max(foreign, 0)].Subject, h.key.Name())
+		return nil, acts.Refuse("this certificate is for another key: %s. The key %s needs one that was issued for its own request",
+			brought[max(foreign, 0)].Subject, h.key.Name())
 	case issuersOnly:
 		own = h.chain[0]
 	case early(own):
 		return nil, acts.Refuse("the certificate is valid only from %s: import it then", own.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
 	}
 	chain := h.chainOf(own, brought)
-	if earlier { // the key had it, whatever else is wrong with it
+	if earlier { // the key has had it, so it is not checked again
 		return chain.Certificates, nil
 	}
 	if err := checkChain(chain, brought); err != nil {
@@ -171,26 +175,30 @@ func (h held) isAbove(c *certs.Certificate) bool { return h.below(c) >= 0 }
 // unused says why the certificate of an issuer does not become part of the key's chain.
 func (h held) unused(issuer *certs.Certificate) error {
 	if among(h.chain)(issuer) {
-		return acts.Refuse("nothing was changed: this certificate is for another key, the issuer %s, and is already in the chain of the key %s", issuer.Subject, h.key.Name())
+		return acts.Refuse("nothing was changed: this certificate is for another key, the issuer %s, and is already in the chain of the key %s",
+			issuer.Subject, h.key.Name())
 	}
 	at := h.below(issuer)
 	if err := h.chain[at].CheckIssuer(issuer); err != nil {
 		return brokenLink(h.chain[at], err)
 	}
 	if issuer.NotBefore.After(h.node.h.Now().Add(clockSlack)) {
-		return acts.Refuse("the certificate of the issuer %s is valid only from %s: import it then", issuer.Subject, issuer.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
+		return acts.Refuse("the certificate of the issuer %s is valid only from %s: import it then",
+			issuer.Subject, issuer.NotBefore.UTC().Format("2006-01-02 15:04 UTC"))
 	}
-	return acts.Refuse("nothing was changed: the chain keeps the certificate of %s that is valid until %s, because it is valid for longer, is closer to a root, or belongs to the CA's key in this slot. In the last case, import the file for that key",
+	return acts.Refuse("nothing was changed: the chain keeps the certificate of %s that is valid until %s, "+
+		"because it is valid for longer, is closer to a root, or belongs to the CA's key in this slot. In the last case, import the file for that key",
 		issuer.Subject, day(h.chain[min(at+1, len(h.chain)-1)].NotAfter))
 }
 
-// checkChain refuses a chain that the certificates of a file claim to be, and are not.
+// checkChain refuses certificates from a file that look like a chain but do not verify.
 func checkChain(chain certs.Chain, brought []*certs.Certificate) error {
 	last := chain.Last()
 	switch {
 	case chain.Complete:
 	case last.SelfIssued() && among(brought)(last) && (len(chain.Certificates) == 1 || last.LooksSelfSigned()) && !isAlgorithm(chain.Reason):
-		return acts.Refuse("the certificate of %s names itself as its issuer, but was not signed by its own key. If an earlier key of that CA signed it, add the certificate of that key to the file", last.Subject)
+		return acts.Refuse("the certificate of %s names itself as its issuer, but was not signed by its own key. "+
+			"If an earlier key of that CA signed it, add the certificate of that key to the file", last.Subject)
 	case among(brought)(chain.Rejected):
 		return brokenLink(last, chain.Reason)
 	}
@@ -206,9 +214,11 @@ func isAlgorithm(err error) bool {
 func brokenLink(c *certs.Certificate, reason error) error {
 	switch {
 	case errors.Is(reason, certs.ErrBadSignature):
-		return acts.Refuse("the chain is broken: the certificate of %s was not signed by the certificate of its issuer in the file. Get the chain again from the CA", c.Subject)
+		return acts.Refuse("the chain is broken: the certificate of %s was not signed by the certificate of its issuer in the file. "+
+			"Get the chain again from the CA", c.Subject)
 	case isAlgorithm(reason):
-		return acts.Refuse("the certificate of %s cannot be verified: %v. Have the CA sign it with another algorithm, or import the file without the certificate of %s", c.Subject, reason, c.Issuer)
+		return acts.Refuse("the certificate of %s cannot be verified: %v. "+
+			"Have the CA sign it with another algorithm, or import the file without the certificate of %s", c.Subject, reason, c.Issuer)
 	}
 	return acts.Refuse("the certificate of %s does not match the certificate of its issuer in the file: %v. Get the chain again from the CA", c.Subject, reason)
 }

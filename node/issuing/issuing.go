@@ -17,25 +17,25 @@ type Issuing struct {
 	h     *acts.Host
 	slots Slots
 
-	Escrow Escrow // keeps the keys for which people want that
+	Escrow Escrow // stores keys in escrow on request
 
-	Changed func(slot, what string) // is told when a key or certificate was put on a token
+	Changed func(slot, what string) // called after a key or certificate was put on a token
 
-	mu sync.Mutex // one key is created or certified at a time, so that two people cannot take one name
+	mu sync.Mutex // serializes creation and certification, so that two users cannot take one name
 
 	watch sync.Mutex
 	seed  maphash.Seed
 	saw   map[string]watched // by slot
 }
 
-// Slots are the slots of the node, as this package needs them.
+// Slots gives access to the slots of the node.
 type Slots interface {
-	Token(slot string) (*hsm.Token, error)       // refused where the slot is not open
+	Token(slot string) (*hsm.Token, error)       // fails if the slot is not open
 	Look(ctx context.Context, slot string) error // returns once the cluster knows what is on the token
-	Intend(fingerprint, kind string)             // says what a key is for that has no certificate yet; Look tells the cluster
+	Intend(fingerprint, kind string)             // sets the purpose of a key without a certificate; Look reports it
 }
 
-// Escrow keeps keys for the day when their tokens have lost them.
+// Escrow keeps wrapped copies of keys in case their tokens lose them.
 type Escrow interface {
 	Prepare(slot string, act *acts.Act) error // names the master escrow key in the act, or refuses where no key of the slot can be kept
 	Keep(ctx context.Context, act acts.Act, slot string, token *hsm.Token, key hsm.Key, kind string) error
@@ -45,7 +45,7 @@ func New(h *acts.Host, slots Slots) *Issuing {
 	return &Issuing{Changed: func(string, string) {}, h: h, slots: slots, seed: maphash.MakeSeed(), saw: map[string]watched{}}
 }
 
-// invalid refuses what somebody has entered.
+// invalid returns a refusal of invalid input.
 func invalid(format string, args ...any) error {
 	return acts.Refusing(&cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf(format, args...)})
 }
@@ -61,7 +61,7 @@ func (i *Issuing) change(ctx context.Context, slot, what string, act acts.Act, f
 	})
 }
 
-// do runs f as an act on a slot. It goes on when the person who asked is gone: a key would be there, and recorded as failed.
+// do runs f as an act on a slot. f ignores the cancellation of ctx: otherwise a key could exist and be recorded as failed.
 func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(context.Context) error) error {
 	act.Permission, act.Object = cmp.Or(act.Permission, cluster.MayManageKeys), "slot/"+slot
 	if err := i.checkPurpose(slot, act); err != nil {
@@ -71,7 +71,7 @@ func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(cont
 	if err != nil {
 		return err
 	}
-	if err := i.slots.Look(ctx, slot); err != nil { // the next look tells the cluster
+	if err := i.slots.Look(ctx, slot); err != nil { // the next listing reports it
 		i.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
 	}
 	return nil

@@ -8,10 +8,10 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
-// What a key is for decides whether a slot takes it. People say so when they create a key; later its certificate does.
+// The purpose of a key decides whether a slot accepts it. Users state it when they create the key; later its certificate does.
 
-// kind checks what somebody says that a key is for. Where they say nothing, it is the first of CA, OCSP responder and others that the slot
-// allows, since most keys that people create by hand are those of CAs. use gives the use of the slot that it takes.
+// kind validates the stated purpose of a key. The default is the first of CA, OCSP responder and other that the slot allows, since
+// most manually created keys are CA keys. use maps a purpose to the use of the slot that it requires.
 func (i *Issuing) kind(slot, said string, use func(kind string) string) (string, error) {
 	kinds := cluster.KeyKinds()
 	if said == "" {
@@ -24,8 +24,8 @@ func (i *Issuing) kind(slot, said string, use func(kind string) string) (string,
 	return said, nil
 }
 
-// KindFor returns what a key is for that is imported with a certificate. The certificate decides, but that of an old root only where
-// nobody has chosen.
+// KindFor returns the purpose of a key that is imported with a certificate. The certificate decides, except that chosen, if set,
+// overrides that of an old root.
 func KindFor(c *certs.Certificate, chosen string) string {
 	if c.OldRoot() && chosen != "" {
 		return chosen

@@ -9,8 +9,8 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// checkLimits holds a draft to what the CAs above it allow. It refuses a certificate that programs would reject, and warns
-// where a part of it has no effect.
+// checkLimits checks a draft against the CAs above it. It refuses a certificate that programs would reject, and warns if a part of
+// it has no effect.
 func (d *draft) checkLimits(w Wanted, now time.Time) error {
 	ca, name := d.issuer(), d.by.key.Name()
 	switch usage, limited := ca.Extensions.KeyUsage(); {
@@ -52,9 +52,11 @@ func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) er
 	switch left := limit - between; {
 	case limit == NoLimit:
 	case left < 0 && d.cert.IsCA():
-		return acts.Refuse("the CA key %s may not certify other CAs, because the certificate of %s has the path length %d: choose another CA key, or renew that certificate with a longer path length", d.by.key.Name(), ca.Subject, limit)
+		return acts.Refuse("the CA key %s may not certify other CAs, because the certificate of %s has the path length %d: "+
+			"choose another CA key, or renew that certificate with a longer path length", d.by.key.Name(), ca.Subject, limit)
 	case left < 0:
-		return acts.Refuse("the CA key %s is too far below %s, whose certificate has the path length %d: programs would reject what it signs", d.by.key.Name(), ca.Subject, limit)
+		return acts.Refuse("the CA key %s is too far below %s, whose certificate has the path length %d: programs would reject what it signs",
+			d.by.key.Name(), ca.Subject, limit)
 	case !d.cert.IsCA() || own != NoLimit && own <= left:
 	case w.PathLength != nil && (d.old == nil || d.old.Extensions.PathLength() != own):
 		return fieldError{"path_length", invalid("the path length can be at most %d, because the certificate of %s has the path length %d", left, ca.Subject, limit)}
@@ -67,7 +69,8 @@ func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) er
 func (d *draft) checkConstraints(ca *certs.Certificate) error {
 	excess := d.cert.Exceeds(ca)
 	if len(excess.Outside) > 0 && !(d.cert.IsCA() && d.cert.SelfIssued()) {
-		return fieldError{"alternative_names", invalid("the name constraints of %s do not allow %s, so programs would reject the certificate: change the names, or choose another CA key", ca.Subject, some(excess.Outside))}
+		return fieldError{"alternative_names", invalid("the name constraints of %s do not allow %s, so programs would reject the certificate: "+
+			"change the names, or choose another CA key", ca.Subject, some(excess.Outside))}
 	}
 	if len(excess.Unchecked) > 0 {
 		d.warn("Keyferry cannot compare %s with the name constraints of %s. Programs may reject the certificate.", some(excess.Unchecked), ca.Subject)
@@ -83,7 +86,8 @@ func (d *draft) checkConstraints(ca *certs.Certificate) error {
 		purposes = append(purposes, certs.PurposeName(id))
 	}
 	if len(purposes) > 0 && len(purposes) == len(d.cert.Extensions.Purposes()) {
-		return fieldError{"use", invalid("the extended key usage of %s does not allow %s, so programs would reject the certificate: choose another use or another CA key", ca.Subject, some(purposes))}
+		return fieldError{"use", invalid("the extended key usage of %s does not allow %s, so programs would reject the certificate: "+
+			"choose another use or another CA key", ca.Subject, some(purposes))}
 	}
 	if len(purposes) > 0 {
 		d.warn("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(purposes))

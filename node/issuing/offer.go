@@ -12,19 +12,19 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// A KeyType is a type of key that people can choose.
+// A KeyType is a type of key that users can choose.
 type KeyType struct {
 	Name  string `json:"name"`                      // for requests, such as "ec-p256"
-	Words string `json:"words"`                     // for people, such as "EC P-256"
+	Words string `json:"words"`                     // for display, such as "EC P-256"
 	Stays bool   `json:"not_extractable,omitempty"` // the device lets no such key leave, so it can be neither copied nor backed up
 
 	spec hsm.KeySpec
 }
 
-// DefaultType is what programs of the last ten years take, and every HSM creates at once.
+// DefaultType is the key type that programs of the last ten years accept and every HSM creates quickly.
 const DefaultType = "ec-p256"
 
-// An Offer is what can be chosen for a new key on a token.
+// An Offer lists the choices for a new key on a token.
 type Offer struct {
 	Types    []KeyType `json:"types"`
 	KeysStay bool      `json:"keys_stay"` // no key can be copied from the device, or backed up
@@ -47,7 +47,7 @@ func (i *Issuing) Offer(ctx context.Context, slot string) (Offer, error) {
 	return o, err
 }
 
-// Types are the types of keys that the token of a slot can create.
+// Types returns the types of key that the token of a slot can create.
 func (i *Issuing) Types(ctx context.Context, slot string) ([]KeyType, error) {
 	token, err := i.slots.Token(slot)
 	if err != nil {
@@ -69,20 +69,20 @@ func typesOf(ctx context.Context, token *hsm.Token) ([]KeyType, error) {
 	return types, nil
 }
 
-// OnDevice is what a new key needs besides NewKey, if it is to stay on its device.
+// OnDevice holds the options, in addition to NewKey, for a key that stays on its device.
 type OnDevice struct {
 	// NotExtractable creates a key that can be neither copied nor backed up. It is required where the device creates no others.
 	NotExtractable bool   `json:"not_extractable,omitempty"`
 	PIVSlot        string `json:"piv_slot,omitempty"` // on a YubiKey: where to create the key, such as "9a"
-	// Replaces confirms that what is in the PIV slot is destroyed. It is the value that the offer has for the slot.
+	// Replaces confirms that the content of the PIV slot is destroyed. It is the value that the offer has for the slot.
 	Replaces      string `json:"replaces,omitempty"`
 	ManagementKey string `json:"management_key,omitempty"` // of a YubiKey, in hexadecimal; it is not stored
 }
 
-// kmsLabel is what Cloud KMS takes as the name of a key.
+// kmsLabel matches the key names that Cloud KMS accepts.
 var kmsLabel = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,63}$`)
 
-// spec checks what somebody asks for against what the token can do.
+// spec validates a new key against the token's capabilities.
 func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevice) (hsm.KeySpec, error) {
 	t, err := typeNamed(ctx, token, slot, n.Type)
 	if err != nil {
@@ -102,7 +102,8 @@ func spec(ctx context.Context, token *hsm.Token, slot string, n NewKey, d OnDevi
 	case n.Decrypt && (preset || s.Type != pubkey.RSA && s.Type != pubkey.EC):
 		return s, fieldError{"decrypt", invalid("%s keys in slot %q are created for signing only", t.Words, slot)}
 	case d.NotExtractable && profile.NoSeal && !t.Stays:
-		return s, fieldError{"not_extractable", invalid("the module of slot %q does not enforce CKA_EXTRACTABLE, so the key could leave all the same: create an extractable key, or use another HSM", slot)}
+		return s, fieldError{"not_extractable", invalid("the module of slot %q does not enforce CKA_EXTRACTABLE, "+
+			"so the key could leave all the same: create an extractable key, or use another HSM", slot)}
 	case n.Escrow && (t.Stays || d.NotExtractable):
 		return s, fieldError{"escrow", invalid("a key that cannot leave its device cannot be kept in escrow")}
 	case !preset:
@@ -140,5 +141,6 @@ func typeNamed(ctx context.Context, token *hsm.Token, slot, name string) (KeyTyp
 	for _, t := range types {
 		names = append(names, t.Name)
 	}
-	return KeyType{}, fieldError{"type", invalid("%q is not among the types of keys that Keyferry creates in slot %q. Choose one of %s", acts.Clipped(name), slot, strings.Join(names, ", "))}
+	return KeyType{}, fieldError{"type", invalid("%q is not among the types of keys that Keyferry creates in slot %q. Choose one of %s",
+		acts.Clipped(name), slot, strings.Join(names, ", "))}
 }

@@ -20,7 +20,7 @@ import (
 // A PIVSlot is a place for a key on a YubiKey.
 type PIVSlot struct {
 	Name     string `json:"name"`               // such as "9a"
-	Holds    string `json:"holds,omitempty"`    // what a new key would destroy, for people; empty if the slot is free
+	Holds    string `json:"holds,omitempty"`    // what a new key would destroy; empty if the slot is free
 	Replaces string `json:"replaces,omitempty"` // the value that confirms it
 }
 
@@ -66,7 +66,7 @@ func (e *ReplaceError) Error() string {
 	return e.Warning() + ". Nothing was changed: choose another PIV slot, or confirm that you replace it"
 }
 
-// choosePIVSlot reads the card again, and returns the slot that somebody has chosen.
+// choosePIVSlot reads the card again, and returns the chosen PIV slot.
 func (i *Issuing) choosePIVSlot(ctx context.Context, token *hsm.Token, slot string, d OnDevice) (hsm.PIVSlot, error) {
 	name := strings.ToLower(d.PIVSlot)
 	if why := hsm.UnfitPIVSlot(name); why != "" {
@@ -84,7 +84,8 @@ func (i *Issuing) choosePIVSlot(ctx context.Context, token *hsm.Token, slot stri
 	for node, held := range i.h.State().Keys[slot] {
 		for _, k := range held.Keys {
 			if node != i.h.Name() && k.ID == hex.EncodeToString([]byte{chosen.ID}) && (chosen.Key == nil || k.Fingerprint != keyforms.Fingerprint(*chosen.Key)) {
-				return chosen, fieldError{"piv_slot", acts.Because(acts.KeyExists, acts.Refuse("a key on %s has the ID %s, which a key in PIV slot %s would get too: choose another PIV slot", node, k.ID, name))}
+				err := acts.Refuse("a key on %s has the ID %s, which a key in PIV slot %s would get too: choose another PIV slot", node, k.ID, name)
+				return chosen, fieldError{"piv_slot", acts.Because(acts.KeyExists, err)}
 			}
 		}
 	}
@@ -94,7 +95,7 @@ func (i *Issuing) choosePIVSlot(ctx context.Context, token *hsm.Token, slot stri
 	return chosen, nil
 }
 
-// withManagementKey calls f with a management key as people paste it, and blames its field if it is refused.
+// withManagementKey calls f with a pasted management key, without separators. A wrong key yields an error for its field.
 func withManagementKey(text string, f func(key []byte) error) error {
 	key := []byte(strings.NewReplacer(" ", "", ":", "", "\t", "").Replace(text))
 	defer clear(key)
@@ -111,8 +112,9 @@ func withManagementKey(text string, f func(key []byte) error) error {
 	return err
 }
 
-// createInPIVSlot creates a key on a YubiKey. Replacing what is there is an act of its own, so that the policies on destroying keys apply.
-func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot string, act acts.Act, s hsm.KeySpec, d OnDevice, then afterCreation) (key hsm.Key, err error) {
+// createInPIVSlot creates a key on a YubiKey. Replacing a slot's content is a separate act, so that policies on destroying keys apply.
+func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot string, act acts.Act,
+	s hsm.KeySpec, d OnDevice, then afterCreation) (key hsm.Key, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	place, err := i.choosePIVSlot(ctx, token, slot, d)
@@ -147,7 +149,7 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 	return key, err
 }
 
-// rehearse finds what would refuse a creation after the removal that encloses it has used up its approvals.
+// rehearse checks that a creation will be allowed, before the enclosing removal uses up its approvals.
 func (i *Issuing) rehearse(ctx context.Context, token *hsm.Token, slot string, create acts.Act, place hsm.PIVSlot, managementKey []byte) error {
 	create.Permission, create.Object = cluster.MayManageKeys, "slot/"+slot
 	if err := i.h.State().CheckUses(create.Begin(""), create.Actor); err != nil {
@@ -158,7 +160,7 @@ func (i *Issuing) rehearse(ctx context.Context, token *hsm.Token, slot string, c
 	return i.h.Acts.Do(ctx, try, func() error { return token.TryManagementKey(ctx, place, managementKey) })
 }
 
-// interrupted looks at a card whose write has an unknown result, and says what to do.
+// interrupted lists a card again after a write with an unknown result, and returns an error with advice.
 func (i *Issuing) interrupted(ctx context.Context, slot string, cause error) error {
 	if err := i.slots.Look(ctx, slot); err != nil { // it is listed again when it is back
 		i.h.Log.Warn("the keys of a slot cannot be listed", "slot", slot, "error", err)
@@ -191,10 +193,12 @@ func (i *Issuing) WriteCertificate(ctx context.Context, actor cluster.Actor, slo
 		return s.Key != nil && bytes.Equal(s.Key.Public, h.key.Public) && s.ID == h.key.ID[0]
 	})
 	if at < 0 || slots[at].Certificate != nil && !bytes.Equal(slots[at].Certificate, h.onToken) && h.isFor(slots[at].Certificate) {
-		return acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was done: another program has changed the PIV slot. Check the key, then try again"})
+		return acts.Refusing(&cluster.Error{Code: cluster.Changed,
+			Message: "nothing was done: another program has changed the PIV slot. Check the key, then try again"})
 	}
 	if there := slots[at]; there.Certificate != nil && !h.isFor(there.Certificate) {
-		return acts.Refuse("nothing was written: PIV slot %s has the certificate of another key. Save it with \"ykman piv certificates export %[1]s FILE\", and remove it with \"ykman piv certificates delete %[1]s\"", there.Name)
+		return acts.Refuse("nothing was written: PIV slot %s has the certificate of another key. "+
+			"Save it with \"ykman piv certificates export %[1]s FILE\", and remove it with \"ykman piv certificates delete %[1]s\"", there.Name)
 	}
 	own := h.chain[0]
 	act := acts.Act{Actor: actor, Name: "certificate.import", Kinds: []string{h.purposeOf(own)}, Key: h.named(),

@@ -26,13 +26,13 @@ type Plan struct {
 	Remarks
 }
 
-// Remarks are what to know about a certificate.
+// Remarks holds the notes and warnings about a certificate.
 type Remarks struct {
 	Notes    []string `json:"notes,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// A Part is one part of a certificate as people read it.
+// A Part is one part of a certificate in readable form.
 type Part struct {
 	Name     string   `json:"name"`
 	Values   []string `json:"values"` // none if a renewal removes it
@@ -105,7 +105,8 @@ func described(c *certs.Certificate, self bool, validity, serial string) []Part 
 	parts := partsOf(c)
 	at := len(parts) - len(NotNames(parts))
 	parts = slices.Insert(parts, at, Part{Name: "Validity", Values: []string{validity}}, Part{Name: "Issuer", Values: []string{issuer}})
-	return append(parts, Part{Name: "Serial number", Values: []string{serial}}, Part{Name: "Signature algorithm", Values: []string{certs.AlgorithmName(c.Algorithm)}})
+	return append(parts, Part{Name: "Serial number", Values: []string{serial}},
+		Part{Name: "Signature algorithm", Values: []string{certs.AlgorithmName(c.Algorithm)}})
 }
 
 // plan describes the draft. Nothing in its parts depends on the time, so that an approval holds the next day.
@@ -123,7 +124,8 @@ func (d *draft) plan() Plan {
 		parts = compared(parts, described(d.old, d.old.SelfSigned(), "until "+minute(d.old.NotAfter), d.old.Serial.Text(16)))
 	}
 	key := keyforms.Fingerprint(d.by.key)
-	parts = append(parts, Part{Name: "Signed with", Values: []string{fmt.Sprintf("key %q in slot %q", hsm.Shown(cmp.Or(d.by.key.Label, d.by.key.Alias)), d.by.slot), "fingerprint " + key}})
+	signer := fmt.Sprintf("key %q in slot %q", hsm.Shown(cmp.Or(d.by.key.Label, d.by.key.Alias)), d.by.slot)
+	parts = append(parts, Part{Name: "Signed with", Values: []string{signer, "fingerprint " + key}})
 	digest := sha256.Sum256(fmt.Appendf(nil, "%x %q %q %q %q", c.Content(), validity, serial, d.by.slot, key))
 	return Plan{fmt.Sprintf("%x", digest), useOf(c), c.Subject.String(), c.NotAfter, d.old != nil, parts, Remarks{d.notes, d.warnings}}
 }
@@ -134,7 +136,8 @@ func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") 
 func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
 	p := d.plan()
 	if planned != "" && planned != p.Digest {
-		return acts.Act{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the certificate would differ from its preview, because the input or the issuer's certificate has changed. Preview it again"})
+		return acts.Act{}, acts.Refusing(&cluster.Error{Code: cluster.Changed, Message: "nothing was signed: the certificate would differ from its preview, " +
+			"because the input or the issuer's certificate has changed. Preview it again"})
 	}
 	parts, about := p.Parts, d.record.Detail+", signed with key "+acts.Short(keyforms.Fingerprint(d.by.key))
 	for _, w := range p.Warnings {
@@ -143,7 +146,8 @@ func (d *draft) act(actor cluster.Actor, planned string) (acts.Act, error) {
 	act := d.record
 	act.Actor, act.Unabridged = actor, true
 	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))
-	act.Outcome = fmt.Sprintf("serial number %x, valid from %s until %s", d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))
+	act.Outcome = fmt.Sprintf("serial number %x, valid from %s until %s",
+		d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))
 	return act, nil
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
-// What a certificate is for.
+// Uses of a certificate.
 const (
 	ForCA   = "ca"
 	ForTLS  = "tls"
@@ -15,14 +15,15 @@ const (
 	ForCode = "code-signing"
 )
 
-// A Use is a purpose that people can choose.
+// A Use is a purpose that users can choose for a certificate.
 type Use struct {
 	Name, Words string
-	Days        int // for which a certificate is valid unless they say otherwise
+	Days        int // default validity
 }
 
-// Uses are all of them.
-var Uses = []Use{{ForCA, "Certificate authority (CA)", 20 * 365}, {ForTLS, "TLS server or client", 397}, {ForOCSP, "OCSP responder", 365}, {ForCode, "Code signing", 3 * 365}}
+// Uses lists all of them.
+var Uses = []Use{{ForCA, "Certificate authority (CA)", 20 * 365}, {ForTLS, "TLS server or client", 397},
+	{ForOCSP, "OCSP responder", 365}, {ForCode, "Code signing", 3 * 365}}
 
 func useNamed(name string) (Use, error) {
 	at := slices.IndexFunc(Uses, func(u Use) bool { return u.Name == name })
@@ -53,7 +54,7 @@ func withProfile(list certs.Extensions, use string, pathLength int) certs.Extens
 		profile = certs.Extensions{(certs.CertSign | certs.CRLSign | certs.DigitalSignature).Extension()}
 	case ForTLS:
 		profile = append(profile, certs.NewPurposes(certs.ServerAuth, certs.ClientAuth))
-	case ForOCSP: // RFC 6960, section 4.2.2.2: nobody asks a responder about itself
+	case ForOCSP: // RFC 6960, section 4.2.2.2: clients do not check a responder's own status
 		profile = append(profile, certs.NewPurposes(certs.OCSPSigning), certs.Extension{ID: certs.OCSPNoCheck, Value: []byte{5, 0}})
 	case ForCode:
 		profile = append(profile, certs.NewPurposes(certs.CodeSigning))
@@ -65,7 +66,7 @@ func withProfile(list certs.Extensions, use string, pathLength int) certs.Extens
 	return slices.Concat(profile, certs.Extensions{certs.NewBasicConstraints(use == ForCA, pathLength)}, rest)
 }
 
-// A fieldError is about one thing that was entered: the name of a field of Wanted in JSON.
+// A fieldError is an error about one input field, named as in the JSON of Wanted.
 type fieldError struct {
 	field string
 	error
@@ -73,7 +74,7 @@ type fieldError struct {
 
 func (e fieldError) Unwrap() error { return e.error }
 
-// Field is what an error is about: the JSON name of a field of Wanted; empty where it is about none.
+// Field returns the JSON name of the field of Wanted that err refers to, or "".
 func Field(err error) string {
 	if e, ok := errors.AsType[fieldError](err); ok {
 		return e.field

@@ -59,7 +59,7 @@ func (i *Issuing) keep(ctx context.Context, r cluster.CertificateRecord) error {
 		r.Time, r.By = i.h.Now().UTC(), act.Actor.String()
 		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, list.With(r))
 	}
-	// Local records are moved to the cluster by the next act that leaves their kind.
+	// Move local records of this kind to the cluster.
 	for _, old := range append(list.Of(r.Slot, r.Key, r.As), r) {
 		if _, err := i.h.Cluster.Apply(ctx, &cluster.KeepCertificate{Record: old}, i.h.Self()); err != nil && !errors.Is(err, cluster.Behind) {
 			return err
@@ -122,7 +122,7 @@ func (h held) keepCurrent(ctx context.Context, chain []*certs.Certificate) error
 	return h.node.keep(ctx, r)
 }
 
-// expectKept records that a key on such a token is to have a certificate. The act has succeeded also without that reminder.
+// expectKept records that a key on such a token awaits a certificate. A failure only loses the reminder.
 func (i *Issuing) expectKept(ctx context.Context, h held) {
 	if i.h.State().Protocol() < cluster.ProtocolRecords {
 		return
@@ -156,7 +156,7 @@ func (i *Issuing) keepRequest(ctx context.Context, h held, der []byte) error {
 	return i.keep(ctx, r)
 }
 
-// settle records that the purpose of a key is more than a default. The act has succeeded also without that.
+// settle records that the purpose of a key was chosen, and is not just the default. A failure is only logged.
 func (i *Issuing) settle(ctx context.Context, slot, fingerprint string) {
 	if len(i.h.State().Certificates.Of(slot, fingerprint, cluster.KeptPurpose)) > 0 {
 		return
@@ -166,7 +166,7 @@ func (i *Issuing) settle(ctx context.Context, slot, fingerprint string) {
 	}
 }
 
-// stored updates the records of a key that has just got another certificate.
+// stored updates the records of a key that has just received a new certificate.
 func (i *Issuing) stored(ctx context.Context, h held) {
 	answered := h.record(cluster.KeptRequest)
 	i.settle(ctx, answered.Slot, answered.Key)
@@ -179,7 +179,7 @@ func (i *Issuing) stored(ctx context.Context, h held) {
 	}
 }
 
-// records returns the records of one kind that a key has. The first ones are local.
+// records returns a key's records of one kind, and how many at the start of the list are local.
 func (i *Issuing) records(slot, fingerprint, as string) (list cluster.CertificateRecords, local int, err error) {
 	state := i.h.State()
 	if d, destroyed := state.Destruction(slot, fingerprint); destroyed && d.DeletedOn == "" {
@@ -219,10 +219,11 @@ func (i *Issuing) pending(slot, fingerprint string) (request *PendingRequest, fo
 	if err != nil {
 		return nil, "", err
 	}
-	return &PendingRequest{Subject: parsed.Subject.String(), Name: parsed.Subject.CommonName(), Hosts: certs.Hosts.Get(parsed.Extensions), Created: r.Time, By: r.By, PEM: certs.RequestPEM(r.DER[0])}, r.Follows, nil
+	return &PendingRequest{Subject: parsed.Subject.String(), Name: parsed.Subject.CommonName(), Hosts: certs.Hosts.Get(parsed.Extensions),
+		Created: r.Time, By: r.By, PEM: certs.RequestPEM(r.DER[0])}, r.Follows, nil
 }
 
-// Pending returns the pending request of a key, or nil. It also answers where the key is not, or its slot is closed.
+// Pending returns the pending request of a key, or nil. It also works if this node lacks the key, or its slot is closed.
 func (i *Issuing) Pending(ctx context.Context, slot, fingerprint string) (*PendingRequest, error) {
 	request, follows, err := i.pending(slot, fingerprint)
 	if request == nil {
@@ -234,5 +235,5 @@ func (i *Issuing) Pending(ctx context.Context, slot, fingerprint string) (*Pendi
 	return request, nil
 }
 
-// answers reports whether the key has got a certificate since it had the one with a SHA-256. Other programs store certificates, too.
+// answers reports whether the key's certificate is no longer the one with the SHA-256 follows. Other programs store certificates too.
 func (h held) answers(follows string) bool { return len(h.chain) > 0 && h.current() != follows }

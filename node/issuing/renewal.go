@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// What becomes of the serial number in a renewal. By default it is new, unless issued certificates are known to name it.
+// Choices for the serial number in a renewal. By default it is new, unless issued certificates are known to name it.
 const (
 	KeepSerial = "keep"
 	NewSerial  = "new"
@@ -59,7 +59,8 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h held
 		}
 		for _, c := range (held{objects: keyforms.WithKept(objects, state, slot)}).all() {
 			key := fingerprintIn(c)
-			if !c.IsCA() || !issuedBy(old, c) || !slices.ContainsFunc(objects.Keys, func(k hsm.Key) bool { return k.Class == hsm.PrivateKey && keyforms.Fingerprint(k) == key }) {
+			isKey := func(k hsm.Key) bool { return k.Class == hsm.PrivateKey && keyforms.Fingerprint(k) == key }
+			if !c.IsCA() || !issuedBy(old, c) || !slices.ContainsFunc(objects.Keys, isKey) {
 				continue
 			}
 			by, err := i.caKey(ctx, actor, slot, key)
@@ -69,7 +70,8 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h held
 			case err != nil:
 				return held{}, err
 			case !issuedBy(old, by.chain[0]):
-				return held{}, acts.Refuse("nothing was done: the issuer of the certificate, %s, is now named %s. To renew it under the new name, choose the CA key %s", old.Issuer, by.chain[0].Subject, by.key.Name())
+				return held{}, acts.Refuse("nothing was done: the issuer of the certificate, %s, is now named %s. "+
+					"To renew it under the new name, choose the CA key %s", old.Issuer, by.chain[0].Subject, by.key.Name())
 			default:
 				return by, nil
 			}
@@ -82,10 +84,12 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor cluster.Actor, h held
 		for _, slot := range slices.Sorted(maps.Keys(state.Keys)) {
 			nodes := holders(state, slot, fingerprintIn(h.chain[1]))
 			if _, err := i.slots.Token(slot); err != nil && slices.Contains(nodes, i.h.Name()) {
-				return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in the closed slot %q. Activate that slot, then renew it. %s", old.Issuer, slot, otherwise)
+				return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in the closed slot %q. "+
+					"Activate that slot, then renew it. %s", old.Issuer, slot, otherwise)
 			}
 			if len(nodes) > 0 {
-				return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in slot %q on %s. Renew it on a node where both slots are active. %s", old.Issuer, slot, strings.Join(nodes, ", "), otherwise)
+				return held{}, acts.Refuse("nothing was done: the certificate was issued by %s, whose key is in slot %q on %s. "+
+					"Renew it on a node where both slots are active. %s", old.Issuer, slot, strings.Join(nodes, ", "), otherwise)
 			}
 		}
 	}
@@ -126,9 +130,11 @@ func (d *draft) chooseSerial(choice string, known []*certs.Certificate) error {
 	d.keptSerial = choice == KeepSerial || choice == "" && named
 	switch {
 	case d.keptSerial:
-		d.note("The serial number is kept, so that issued certificates that name it still verify. In trust stores, replace the old certificate: Firefox refuses two with the same serial number.")
+		d.note("The serial number is kept, so that issued certificates that name it still verify. " +
+			"In trust stores, replace the old certificate: Firefox refuses two with the same serial number.")
 	case named:
-		d.warn("The serial number changes, although this CA's certificates name it. Those that do will not verify under the new certificate. Keep the serial number unless you issue them again.")
+		d.warn("The serial number changes, although this CA's certificates name it. Those that do will not verify under the new certificate. " +
+			"Keep the serial number unless you issue them again.")
 	default:
 		d.note("The serial number changes. If issued certificates name this CA's serial number, as those of easy-rsa do, keep it instead.")
 	}
@@ -147,7 +153,8 @@ func (d *draft) explainRenewal() {
 	}
 	if !d.sameIssuer() && !(d.self && old.SelfSigned()) {
 		d.warn("The issuer changes. Programs that trust only %s do not accept the new certificate.", old.Issuer)
-		if slices.ContainsFunc([]certs.OID{certs.CRLDistribution, certs.AuthorityAccess, certs.IssuerNames}, func(id certs.OID) bool { return unchanged(c, old, id) }) {
+		addresses := []certs.OID{certs.CRLDistribution, certs.AuthorityAccess, certs.IssuerNames}
+		if slices.ContainsFunc(addresses, func(id certs.OID) bool { return unchanged(c, old, id) }) {
 			d.warn("The certificate still has addresses of its old issuer. Change or remove them.")
 		}
 	}

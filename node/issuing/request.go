@@ -31,7 +31,8 @@ func (i *Issuing) Request(ctx context.Context, actor cluster.Actor, slot, finger
 		return nil, acts.Refuse("the key %s cannot sign a request: %v", h.key.Name(), err)
 	}
 	var request []byte
-	act := acts.Act{Actor: actor, Name: "certificate.request", Detail: detail(h.about(), partsOf(c)), Unabridged: true, Kinds: []string{h.kindWith(c)}, Key: h.named()}
+	act := acts.Act{Actor: actor, Name: "certificate.request", Detail: detail(h.about(), partsOf(c)), Unabridged: true,
+		Kinds: []string{h.kindWith(c)}, Key: h.named()}
 	err = i.do(ctx, slot, act, func(ctx context.Context) error {
 		if request, err = c.Request(signer); err != nil {
 			return err

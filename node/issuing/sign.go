@@ -35,14 +35,14 @@ type Signed struct {
 	Plan   Plan   `json:"plan"`
 }
 
-// Asked is what a request asks for.
+// Asked describes a certificate request.
 type Asked struct {
 	PEM      string
 	Parts    []Part
 	Proposal Wanted // the defaults of a Signing
 }
 
-// ReadRequest returns what a request in any common form asks for.
+// ReadRequest parses and describes a request in any common format.
 func ReadRequest(file []byte) (Asked, error) {
 	r, der, err := readRequest(file)
 	if err != nil {

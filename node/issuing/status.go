@@ -38,7 +38,7 @@ type Status struct {
 	Missing     string        `json:"missing_issuer,omitempty"`
 	SelfSigned  bool          `json:"self_signed"`
 	IssuerKey   string        `json:"issuer_key,omitempty"` // fingerprint of the key that signed its certificate, if it is known and another one
-	Next        Wanted        `json:"next"`                 // what another certificate would contain, unless somebody says otherwise
+	Next        Wanted        `json:"next"`                 // the default content of the next certificate
 
 	Parts       []Part `json:"parts,omitempty"`        // what its certificate says about it
 	SerialNamed bool   `json:"serial_named,omitempty"` // certificates that it has issued appear to name its serial number
@@ -52,8 +52,8 @@ type Status struct {
 	Issued  []Kept          `json:"issued,omitempty"`  // the last ones that it has signed for requests, the latest first
 }
 
-// ChainPEM is the certificate with those of its issuers, as TLS servers want it. Expired issuers of a valid certificate are left out,
-// because clients reject them even where they know a better path.
+// ChainPEM returns the certificate and its issuers, as TLS servers need them. It omits expired issuers of a valid certificate,
+// because clients reject them even if they know a better path.
 func (s Status) ChainPEM() string {
 	var b strings.Builder
 	for _, c := range s.Chain {
@@ -65,14 +65,15 @@ func (s Status) ChainPEM() string {
 	return b.String()
 }
 
-// Status tells about the certificate of a key, which has to be on this node.
+// Status returns the certificate status of a key on this node.
 func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status, error) {
 	h, err := i.find(ctx, slot, fingerprint)
 	if err != nil {
 		return Status{}, err
 	}
-	s := Status{Slot: slot, Node: i.h.Name(), Label: hsm.Shown(h.key.Label), Type: h.key.Kind(), Fingerprint: fingerprint, Waits: waits(h.objects, h.key), Missing: h.missing, Chain: []Certificate{}, Next: h.next()}
-	if known, listed := i.h.State().Keys[slot][i.h.Name()].Keys[fingerprint]; listed && s.Waits { // somebody has said what it is for
+	s := Status{Slot: slot, Node: i.h.Name(), Label: hsm.Shown(h.key.Label), Type: h.key.Kind(), Fingerprint: fingerprint,
+		Waits: waits(h.objects, h.key), Missing: h.missing, Chain: []Certificate{}, Next: h.next()}
+	if known, listed := i.h.State().Keys[slot][i.h.Name()].Keys[fingerprint]; listed && s.Waits { // default to the key's stated purpose
 		s.Next.Use = map[string]string{cluster.UseCA: ForCA, cluster.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
 	}
 	for _, c := range h.chain {
@@ -134,7 +135,6 @@ func describe(c *certs.Certificate) Certificate {
 		CA: c.IsCA(), Hosts: append(certs.Hosts.Get(c.Extensions), c.Extensions.NamesNotListed()...), PEM: c.PEM()}
 }
 
-// describeNow is describe, and says whether the certificate has expired.
 func (i *Issuing) describeNow(c *certs.Certificate) Certificate {
 	d := describe(c)
 	d.Expired = c.Expired(i.h.Now())

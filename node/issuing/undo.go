@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// keepBrought takes a key into escrow that was just imported.
+// keepBrought puts a key that was just imported into escrow.
 func (i *Issuing) keepBrought(ctx context.Context, act acts.Act, slot string, token *hsm.Token, public []byte, kind string) error {
 	o, err := token.Objects(ctx, 0, true)
 	if err != nil {
@@ -30,7 +30,7 @@ func (i *Issuing) keepBrought(ctx context.Context, act acts.Act, slot string, to
 	return errors.New("the imported key is not on the token any more")
 }
 
-// undo destroys a key that was created or imported a moment ago, because of an error. Another node may have got it in the meantime.
+// undo destroys a key that was just created or imported, after the error why. Another node may already have a copy.
 func (i *Issuing) undo(ctx context.Context, actor cluster.Actor, slot string, token *hsm.Token, key hsm.Key, why error) error {
 	fp := keyforms.Fingerprint(key)
 	removed, err := token.DestroyKeys(ctx, []hsm.Key{key})
@@ -39,7 +39,8 @@ func (i *Issuing) undo(ctx context.Context, actor cluster.Actor, slot string, to
 	}
 	for node, held := range i.h.State().Keys[slot] {
 		if _, has := held.Keys[fp]; has && node != i.h.Name() {
-			_, ordered := i.h.Cluster.Apply(ctx, &cluster.DestroyKey{Slot: slot, Key: fp, Label: held.Keys[fp].Label, Reason: "it could not be completed on the node that created it"}, actor)
+			_, ordered := i.h.Cluster.Apply(ctx, &cluster.DestroyKey{Slot: slot, Key: fp, Label: held.Keys[fp].Label,
+				Reason: "it could not be completed on the node that created it"}, actor)
 			err = errors.Join(err, ordered)
 			break
 		}

@@ -27,7 +27,7 @@ type Wanted struct {
 	Terms
 }
 
-// Terms are what an issuer decides about a certificate, besides its use and its lifetime.
+// Terms holds the issuer's choices for a certificate, besides its use and its lifetime.
 type Terms struct {
 	PathLength *int     `json:"path_length,omitempty"`     // levels of CAs allowed below a CA: 0 to 10, or NoLimit for any number
 	Permitted  []string `json:"permitted_names,omitempty"` // names that a CA may certify, such as example.com, 10.0.0.0/8 or email:example.com
@@ -45,7 +45,7 @@ const NoLimit = certs.Unlimited
 const (
 	maxDays       = 40 * 365
 	maxPathLength = 10
-	maxListed     = 100 // names or addresses that people enter in one list
+	maxListed     = 100 // names or addresses in one list
 )
 
 // A namePart is a field of Wanted in the subject.

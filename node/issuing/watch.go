@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// A Task is something that people have to do about the certificate of a key: create it, or renew it.
+// A Task is a certificate that users have to create or renew.
 type Task struct {
 	Slot        string    `json:"slot"`
 	Label       string    `json:"label"`
@@ -18,8 +18,8 @@ type Task struct {
 	Ends        time.Time `json:"not_after,omitzero"` // of its certificate; zero where it waits for its first one
 }
 
-// How long before its end a certificate is a task, but never more than the last third of its life. A CA certifies nothing beyond its own end, so its successor has to be ready early.
-// One that expired long ago is of a key that is kept, and not used.
+// A certificate becomes a task this long before it expires, but only in the last third of its life. A CA certifies nothing beyond
+// its own expiry, so it is renewed early. One that expired long ago belongs to a key that is kept but not used.
 const (
 	renewCA    = 180 * 24 * time.Hour
 	renewOther = 30 * 24 * time.Hour
@@ -36,10 +36,10 @@ type task struct {
 	Task
 	label string // CKA_LABEL, byte for byte
 	ca    bool
-	from  time.Time // when it begins to be one
+	from  time.Time // when renewal becomes due
 }
 
-// Saw takes note of what is on the token of a slot.
+// Saw updates the catalog and the tasks of a slot from a listing of its token.
 func (i *Issuing) Saw(slot string, o hsm.Objects) {
 	i.watch.Lock()
 	defer i.watch.Unlock()
@@ -75,7 +75,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 	i.saw[slot] = now
 }
 
-// Tasks are what there is to do about the certificates in some slots, what waits for its first one at the end.
+// Tasks returns the due tasks of some slots by expiry, followed by the keys that await their first certificate.
 func (i *Issuing) Tasks(slots ...string) []Task {
 	now := i.h.Now()
 	i.watch.Lock()
@@ -117,7 +117,7 @@ type CA struct {
 	Ends        time.Time `json:"not_after"`
 }
 
-// CAs are the keys in some slots that can certify others.
+// CAs returns the keys in some slots that can certify others.
 func (i *Issuing) CAs(slots ...string) []CA {
 	now := i.h.Now()
 	i.watch.Lock()
