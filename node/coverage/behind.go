@@ -68,3 +68,5 @@ func originFirst(a, b cluster.Held) int {
 	}
 	return a.CertsSince.Compare(b.CertsSince)
 }
+
+func Latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -1,8 +1,0 @@
-package coverage
-
-import (
-	"slices"
-	"time"
-)
-
-func Latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
