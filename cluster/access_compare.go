@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// compare returns what is wider in one State than in another, slot by slot. It derives only the grants that can differ.
+// compare returns the access that is wider in after than in before, slot by slot. It derives only the grants that can differ.
 func compare(before, after *State) (changes []access.Change) {
 	was, is := before.grounds(), after.grounds()
 	wasChanged, isChanged := changedGrounds(was, is)
@@ -20,7 +20,7 @@ func compare(before, after *State) (changes []access.Change) {
 	}
 	for _, label := range after.guardedLabels() {
 		old, slot := before.Slots[label], after.Slots[label]
-		if old.Label != slot.Label { // the slot ends
+		if old.Label != slot.Label { // the slot is removed
 			continue
 		}
 		oldTerms, terms := Slot{Label: label, Partition: old.Partition, Sync: old.Sync}, Slot{Label: label, Partition: slot.Partition, Sync: slot.Sync}
@@ -41,9 +41,9 @@ func compare(before, after *State) (changes []access.Change) {
 	return changes
 }
 
-// changedGrounds returns two grounds without the accounts, applications, clients and edges that are the same in both.
+// changedGrounds returns both inputs without the accounts, applications, clients and edges that are the same in both.
 func changedGrounds(was, is grounds) (grounds, grounds) {
-	if sameMap(was.policies, is.policies) { // they count for every account
+	if sameMap(was.policies, is.policies) { // policies affect every account
 		was.accounts, is.accounts = differing(was.accounts, is.accounts, func(a, b Account) bool {
 			return a.Disabled == b.Disabled && slices.EqualFunc(a.Roles, b.Roles, sameGrant) && reflect.DeepEqual(a.APITokens, b.APITokens)
 		})
@@ -54,7 +54,7 @@ func changedGrounds(was, is grounds) (grounds, grounds) {
 	return was, is
 }
 
-// differing returns the entries of after that are new or changed, and what they were before.
+// differing returns the old and new values of the entries that are new or changed in after.
 func differing[V any](before, after map[string]V, same func(a, b V) bool) (was, is map[string]V) {
 	if sameMap(before, after) {
 		return nil, nil
@@ -77,7 +77,7 @@ func sameMap[V any](a, b map[string]V) bool {
 	return reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer()
 }
 
-// guardedLabels returns the labels of all slots, and of those that may still come: the ones that applications name, and "" for any other.
+// guardedLabels returns the labels of all slots, those that applications name for future slots, and "" for any other label.
 func (s *State) guardedLabels() []string {
 	list := append(sorted(s.Slots), "")
 	for _, a := range s.Apps {

@@ -2,8 +2,8 @@ package cluster
 
 import "slices"
 
-// What has the effect of another act answers to the policies on that one, too. Effects on who has access are computed (access_widening.go).
-// This file lists the others: what destroys keys, brings them back, changes codes or takes over accounts. access_policies_test.go has the whole table.
+// A command with the effect of another act is also subject to that act's policies. Effects on access are computed (access_widening.go).
+// This file lists the others: destroying or restoring keys, changing codes, taking over accounts. access_policies_test.go has the table.
 
 const (
 	keysRestore     = "keys.restore"
@@ -20,7 +20,7 @@ const (
 	trustSet        = "trust.set"
 )
 
-// effects are the acts that cmd of an actor at a node amounts to, besides its own.
+// effects returns the acts that cmd amounts to besides its own, if actor sends it from node.
 func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	if s.Protocol() < protocolGuards {
 		return nil
@@ -38,7 +38,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	case *ForgetSlot: // its tokens could come back with any guards, and their keys for any purpose
 		return append([]string{slotPartition, seatLevel, seatAdmit}, signActs...)
 	case *SetRotation:
-		if c.Days > 0 { // nodes replace at once what is older
+		if c.Days > 0 { // nodes immediately replace older codes
 			return []string{slotRotate}
 		}
 	case *DestroyKey:
@@ -46,7 +46,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	case *DropEscrowed: // it may be the last copy
 		return []string{keyDestroy, keyRemoveHere}
 	case *SetSync:
-		if c.Sync.Deletions > 0 { // from then on keys are destroyed without anybody
+		if c.Sync.Deletions > 0 { // keys are then destroyed automatically
 			return []string{keyDestroy, keyRemoveHere}
 		}
 	case *ConfirmDeletions:
@@ -54,7 +54,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	case *RemoveSeat:
 		return s.effectsOfLeaving(c.Slot, c.Node)
 	case *RemoveNode:
-		if c.Stolen { // it does not wait: what it would take away is gone
+		if c.Stolen { // no further approval: what the removal would take away is already lost
 			return nil
 		}
 		acts := []string{}
@@ -66,7 +66,7 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 		return acts
 	case *RemoveAccount: // more than disabling it
 		return []string{accountPut}
-	case *ResetPassword: // whoever sets it can log in, with all that the account may do
+	case *ResetPassword: // anyone who sets it can log in with all rights of the account
 		if len(s.Accounts[c.Name].Roles) > 0 {
 			return []string{accountPut, factorCertified}
 		}
@@ -85,7 +85,6 @@ func (s *State) effects(cmd Command, actor Actor, node string) []string {
 	return nil
 }
 
-// effectsOnHSM are those of an act on an HSM.
 func (s *State) effectsOnHSM(c *BeginAct, node string) []string {
 	switch c.Act {
 	case slotCreate:
@@ -129,8 +128,8 @@ func (s *State) restoresElsewhere(c *BeginAct, node string) bool {
 	})
 }
 
-// effectsOfLeaving are those of taking a slot off a node: its keys are out of reach there, and nobody can rebuild a code that
-// custodians have shared.
+// effectsOfLeaving returns the acts that removing a slot from a node amounts to. Its keys become unavailable there, and a
+// code that custodians have shared cannot be rebuilt.
 func (s *State) effectsOfLeaving(slot, node string) (acts []string) {
 	if len(s.Keys[slot][node].Keys) > 0 {
 		acts = append(acts, keyRemoveHere, keyDestroy)

@@ -12,11 +12,11 @@ import (
 func (s *State) listedAccess(cmd Command, node string) (acts []string) {
 	switch c := cmd.(type) {
 	case *PutSplit:
-		if p, _ := s.Slots[c.Slot].Newest(); c.Split.Generation != p.Generation { // tokens will take a shared code
+		if p, _ := s.Slots[c.Slot].Newest(); c.Split.Generation != p.Generation { // tokens will get a shared code
 			acts = []string{slotSetMode}
 		}
 	case *PutApp:
-		if c.App.Delivery.Manual && s.handsOut(c.App) { // the code leaves the people who hold it
+		if c.App.Delivery.Manual && s.handsOut(c.App) { // the code is passed on to an application
 			acts = []string{slotSetMode}
 		}
 	case *SetSync:
@@ -66,7 +66,7 @@ func (s *State) listedGuards(cmd Command, node string) []string {
 	return nil
 }
 
-// listedJoining returns the acts that a new token in a slot amounts to: keys go there from now on, and somebody else has the code.
+// listedJoining returns the acts that a new token in a slot amounts to: it receives keys, and another person has its code.
 func (s *State) listedJoining(slot Slot, seat Seat) (acts []string) {
 	others := without(slot.Seats, seat.Node)
 	if s.Protocol() < protocolGuards || len(others) == 0 || slot.shares(seat) {
@@ -100,7 +100,7 @@ func (s *State) listedSplit(c *PutSplit) (acts []string) {
 	return acts
 }
 
-// opensWay reports whether keys go from one node to another automatically once that one trusts it.
+// opensWay reports whether keys are copied automatically from one node to another once the receiver trusts the sender.
 func (s *State) opensWay(from, to string) bool {
 	if s.Trusts(to, from) {
 		return false
@@ -124,7 +124,7 @@ func (s *State) onlyNarrows(a App) bool {
 	return slices.Equal(a.Slots, old.Slots) && slices.Equal(a.Nodes, old.Nodes) && a.Restart == old.Restart && a.Delivery.filled() == old.Delivery.filled()
 }
 
-// opensLevel reports whether keys go automatically where they did not go before, once a token has another level.
+// opensLevel reports whether the new level lets keys be copied automatically to a token that did not get them before.
 func (s *State) opensLevel(c *SetLevel) bool {
 	slot := s.Slots[c.Slot]
 	seat, seated := slot.Seats[c.Node]

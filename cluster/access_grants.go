@@ -10,10 +10,9 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// Who has access to the keys of a slot, derived from the State. Pages show it, and authorization compares it (access_widening.go).
+// This file derives from the State who has access to the keys of a slot. Pages show it; authorization compares it (access_widening.go).
 
-// grounds is everything besides a slot itself that access to its keys depends on. Grants are derived from nothing else, so only
-// what differs in it has to be compared.
+// grounds holds everything besides the slot that grants are derived from, so only differences in it have to be compared.
 type grounds struct {
 	accounts map[string]Account
 	policies map[string]Policy
@@ -47,7 +46,7 @@ func inSlot(label string, grants []access.Grant) []access.Grant {
 	return grants
 }
 
-// approvals is how many people must approve something that answers to the policies on some acts.
+// approvals returns how many approvals the policies on acts require.
 func (g grounds) approvals(acts ...string) (most int) {
 	for _, act := range acts {
 		most = max(most, g.policies[act].Needs)
@@ -87,7 +86,7 @@ func (g grounds) people(slot Slot) (grants []access.Grant) {
 	return grants
 }
 
-// orAll returns names in order, or access.All if there are none.
+// orAll returns names sorted, or access.All if there are none.
 func orAll(names []string) []string {
 	if len(names) == 0 {
 		return []string{access.All}
@@ -95,7 +94,7 @@ func orAll(names []string) []string {
 	return slices.Sorted(slices.Values(names))
 }
 
-// applications returns those that get codes of a slot, also on nodes that have no token yet.
+// applications returns the applications that get codes of a slot, including on nodes that have no token yet.
 func (g grounds) applications(slot Slot) (grants []access.Grant) {
 	for _, name := range sorted(g.apps) {
 		a := g.apps[name]
@@ -114,7 +113,7 @@ func (g grounds) applications(slot Slot) (grants []access.Grant) {
 
 func terms(parts ...string) string { return ListOf(parts...).encoded }
 
-// signers returns the signing clients of a slot, also those that have expired.
+// signers returns the signing clients of a slot, including expired ones.
 func (g grounds) signers(slot Slot, key *keyFacts) (grants []access.Grant) {
 	for _, name := range sorted(g.clients) {
 		c := g.clients[name]
@@ -145,7 +144,7 @@ func (g grounds) backups() (grants []access.Grant) {
 	return grants
 }
 
-// limits returns what a slot is for, who uses it, and which keys leave a token without a person.
+// limits returns the uses and accounts of a slot, and which keys are copied without a release.
 func (s Slot) limits() (grants []access.Grant) {
 	if p := s.Partition; !p.restricted() || len(p.Selected) > 0 {
 		grants = append(grants, access.Grant{Way: access.Accounts, Members: orAll(p.Selected)})
@@ -163,7 +162,7 @@ func (s Slot) limits() (grants []access.Grant) {
 	return grants
 }
 
-// places returns the tokens of a slot, who has their codes, and between which of them keys go automatically.
+// places returns the tokens of a slot, who has their codes, and between which of them keys are copied automatically.
 func (g grounds) places(slot Slot) []access.Grant {
 	return append(slot.tokens(), g.copies(slot)...)
 }
@@ -185,13 +184,13 @@ func (s Slot) tokens() (grants []access.Grant) {
 	return inSlot(s.Label, grants)
 }
 
-// letIn reports whether a token takes part, or will as soon as it has the code of the custodians.
+// letIn reports whether a token is admitted, or will be as soon as it has the custodians' code.
 func (s Slot) letIn(seat Seat) bool {
 	newest, _ := s.Newest()
 	return !seat.Waits || slices.Contains(newest.Nodes, seat.Node)
 }
 
-// copies returns the nodes to which keys of a slot go automatically, each with those that send them.
+// copies returns the nodes to which keys of a slot are copied automatically, each with its senders.
 func (g grounds) copies(slot Slot) (grants []access.Grant) {
 	if slot.Sync.Mode != Automatic {
 		return nil
@@ -204,7 +203,7 @@ func (g grounds) copies(slot Slot) (grants []access.Grant) {
 	for to, node := range nodes {
 		edges := g.trust[node]
 		senders, from := make([]string, 0, len(edges)), 0
-		for i := range edges { // both are in the order of the names
+		for i := range edges { // both are sorted by name
 			for from < len(nodes)-1 && nodes[from] < edges[i].Node {
 				from++
 			}
@@ -287,7 +286,7 @@ func (s Slot) lostPlaces() (grants []access.Grant) {
 	return grants
 }
 
-// located adds to the grants of a slot where its removed tokens are now.
+// located adds the current location of a slot's removed tokens to its grants.
 func (s *State) located(slot Slot, grants []access.Grant) []access.Grant {
 	for _, t := range slot.Former.Tokens {
 		label := s.NowIn(slot, t)
@@ -300,7 +299,7 @@ func (s *State) located(slot Slot, grants []access.Grant) []access.Grant {
 	return grants
 }
 
-// effective leaves out what gives nobody access now.
+// effective drops the grants that give no access at the time now.
 func effective(grants []access.Grant, now time.Time) []access.Grant {
 	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Barred || !g.Until.IsZero() && !now.Before(g.Until) })
 }
@@ -353,7 +352,7 @@ func (s *State) accessIn(slot Slot, fp string) []access.Grant {
 	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Waits && g.Lacks })
 }
 
-// escrowGrant says who decides about a key that is in escrow for a master escrow key.
+// escrowGrant returns who can approve the recovery of a key that is in escrow for a master escrow key.
 func (s *State) escrowGrant(label, master string) access.Grant {
 	g := access.Grant{Way: access.Escrow, Slot: label, Name: s.Escrow.Masters[master].Label, Terms: master}
 	if p, set := s.Policies[escrowRecover]; set {
@@ -363,10 +362,10 @@ func (s *State) escrowGrant(label, master string) access.Grant {
 	return g
 }
 
-// keyFacts is what decides which signing clients may use a key.
+// keyFacts holds the properties of a key that decide which signing clients may use it.
 type keyFacts struct {
 	names []string // by which a client can be limited to it, on any node
-	kinds []string // what it is for; several if an act does not say
+	kinds []string // its purposes; several if an act does not specify one
 }
 
 func (s *State) keyFacts(slot Slot, fp string) keyFacts {
@@ -380,7 +379,7 @@ func (s *State) keyFacts(slot Slot, fp string) keyFacts {
 	return keyFacts{names: slices.Collect(maps.Keys(names)), kinds: []string{kind}}
 }
 
-// signsFor reports whether a signing client of a slot may use the key. A key without names stands for any.
+// signsFor reports whether a signing client of a slot may use the key. A key without names matches any name.
 func (k keyFacts) signsFor(c SigningClient, slot Slot) bool {
 	named := len(c.Keys) == 0 || len(k.names) == 0 || slices.ContainsFunc(c.Keys, func(name string) bool { return slices.Contains(k.names, name) })
 	return named && slices.ContainsFunc(k.kinds, func(kind string) bool {

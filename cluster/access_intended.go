@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// An act on an HSM changes the State only later, by the reports of its node. So it says beforehand what it is to achieve.
+// An act on an HSM changes the State only later, through the reports of its node, so it declares its intended result in advance.
 
 const keyRename = "key.rename"
 
@@ -17,10 +17,10 @@ type KeyNames struct {
 	ID    string `json:"id"` // hexadecimal
 }
 
-// unknownToken stands for the serial number of a token that is not created yet.
+// unknownToken is the placeholder for the serial number of a token that is not created yet.
 const unknownToken = "new"
 
-// intended returns what the result of an act would widen. It may change s, which is a copy.
+// intended returns the access that the result of an act would add. It may change s, which must be a copy.
 func (c *BeginAct) intended(s *State, m Meta) []access.Change {
 	slot, there := s.Slots[c.Slot]
 	switch {
@@ -51,7 +51,7 @@ func (c *BeginAct) placed(s *State, m Meta) (Slot, Seat, error) {
 	return put.place(s, m)
 }
 
-// mayPlace refuses a token that its slot could not take now. It would widen nothing, and the obstacle could be gone a moment later.
+// mayPlace refuses a token that its slot could not accept now. It would add no access, but the obstacle could be gone a moment later.
 func (s *State) mayPlace(c *BeginAct, m Meta) error {
 	if s.Protocol() < protocolAccess {
 		return nil
@@ -60,13 +60,13 @@ func (s *State) mayPlace(c *BeginAct, m Meta) error {
 	return check(err, s.roomToRemember(c.Slot))
 }
 
-// sharing returns what is widened if a token is one that a slot already has or had, as with an HSM that several nodes reach. It does
-// not help that it would wait: the keys are on it. Serial numbers are not unique, so this only asks for approval.
+// sharing returns the access that is added if a slot already has or had the token, as with an HSM that several nodes share. Waiting
+// for admission does not help, because the keys are on the token. Serial numbers are not unique, so this only requires approval.
 func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 	after := slot
 	after.Seats = with(slot.Seats, seat.Node, seat)
 	var (
-		had  []Slot // the slot that it has left last, and those that have it
+		had  []Slot // the slot that it left last, and those that have it
 		last FormerToken
 	)
 	for _, other := range append(s.allSlots(), slot) {
@@ -99,8 +99,7 @@ func (s *State) sharing(slot Slot, seat Seat) (changes []access.Change) {
 	return changes
 }
 
-// unwrapping returns the people and applications that have codes of a slot. They can open the keys that go into escrow for its master
-// escrow keys.
+// unwrapping returns the people and applications with codes of a slot. They can open keys in escrow for its master escrow keys.
 func (s *State) unwrapping(slot Slot) (changes []access.Change) {
 	for _, g := range append(slot.tokens(), inSlot(slot.Label, s.grounds().applications(slot))...) {
 		if g.ViaEscrow = true; !g.Waits && g.Way != access.Node && g.Way != access.Unattended {
@@ -110,7 +109,7 @@ func (s *State) unwrapping(slot Slot) (changes []access.Change) {
 	return changes
 }
 
-// bringing returns what is widened for keys that come from a backup or from escrow.
+// bringing returns the access that is added to keys from a backup or from escrow.
 func (c *BeginAct) bringing(s *State, slot Slot, node string) (changes []access.Change) {
 	origins := s.withIDs(c.origins(s))
 	var key *keyFacts
@@ -129,13 +128,13 @@ func (c *BeginAct) bringing(s *State, slot Slot, node string) (changes []access.
 	}
 	slot = s.inheriting(slot, origins)
 	for _, origin := range origins {
-		origin.Former = origin.Former.anonymous(func(FormerToken) bool { return true }) // a token that it had was not meant for these keys
+		origin.Former = origin.Former.anonymous(func(FormerToken) bool { return true }) // its former tokens were not admitted for these keys
 		changes = append(changes, s.arriving(origin, slot, slot.Seats[node], key)...)
 	}
 	return changes
 }
 
-// changingKey returns what is widened for a key that gets other names, another purpose, or a copy in escrow.
+// changingKey returns the access that is added to a key that gets other names, another purpose, or a copy in escrow.
 func (c *BeginAct) changingKey(s *State, slot Slot) (changes []access.Change) {
 	fp := ""
 	if keys := c.Keys.Items(); len(keys) > 0 {
@@ -158,7 +157,7 @@ func (c *BeginAct) changingKey(s *State, slot Slot) (changes []access.Change) {
 		after.kinds = []string{s.Escrow.Keys[fp].Use}
 	case len(kinds) > 0:
 		after.kinds = kinds
-	default: // it may be about all of them
+	default: // the act may affect any purpose
 		after.kinds = KeyKinds()
 	}
 	gained := inSlot(slot.Label, s.grounds().signers(slot, &after))

@@ -6,18 +6,18 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// A command that widens access answers to the policies on what it widens, whichever command it is. It is applied to a copy of the
+// Any command that widens access is subject to the policies on that access. The command is applied to a copy of the
 // State, and who has access there is compared with who has it now. An act on an HSM is compared by its result (access_intended.go).
 
-// A guard says who decides about one way to reach keys.
+// A guard specifies who must approve one kind of access to keys.
 type guard struct {
-	acts    []string // whose policies hold
-	officer bool     // only security officers may widen it, so anybody else needs the approval of one
+	acts    []string // the policies on these apply
+	officer bool     // only security officers may widen it, so anyone else needs the approval of one
 }
 
 var (
 	travelActs = []string{slotSync, syncRelease, syncBuild}
-	wrapActs   = []string{syncRelease, syncBuild}                    // keys are wrapped for somebody
+	wrapActs   = []string{syncRelease, syncBuild}                    // keys are wrapped for a receiver
 	signActs   = []string{certificateIssue, signingAdd, slotSetMode} // a client signs as if it had the code
 )
 
@@ -50,7 +50,7 @@ var guards = map[access.Way]guard{
 	access.Escrow:       {wrapActs, false},
 }
 
-// actsOf returns the acts that a change amounts to. The first is the one that a security officer decides.
+// actsOf returns the acts that a change amounts to. A security officer's approval applies to the first.
 func actsOf(c access.Change) []string {
 	acts := slices.Clip(guards[c.Way].acts)
 	switch {
@@ -80,7 +80,7 @@ func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Poli
 				acts = append(acts, act)
 			}
 		}
-		waits := actName(cmd) == slotCreate && c.From == "" // the token is created, and gets no keys until an officer lets it take part
+		waits := actName(cmd) == slotCreate && c.From == "" // the token is created, and gets no keys until an officer admits it
 		if decides || waits || len(amounts) == 0 || !guards[c.Way].officer {
 			continue
 		}
@@ -91,7 +91,7 @@ func (s *State) accessRules(cmd Command, m Meta) (acts []string, officers []Poli
 	return acts, officers
 }
 
-// widening returns what a command would widen. One that would be refused widens nothing.
+// widening returns the access that a command would add; none if the command would be refused.
 func (s *State) widening(cmd Command, m Meta) []access.Change {
 	after := s.trial()
 	switch c := cmd.(type) {
@@ -107,9 +107,9 @@ func (s *State) widening(cmd Command, m Meta) []access.Change {
 		return c.widening(s)
 	case *SetEscrowSlot:
 		return s.unwrapping(s.Slots[c.Slot])
-	case *PutSeat: // it tells what an act has done, and the token waits if that was not approved
+	case *PutSeat: // it reports the result of an act; the token waits if that was not approved
 		return nil
-	case *RequestApproval, *Approve: // what they are about is compared
+	case *RequestApproval, *Approve: // the command in the request is compared instead
 		return nil
 	}
 	if cmd.apply(after, m) != nil {
@@ -118,14 +118,14 @@ func (s *State) widening(cmd Command, m Meta) []access.Change {
 	return compare(s, after)
 }
 
-// trial returns a copy to which a command can be applied without consequences.
+// trial returns a copy of s to which a command can be applied without side effects.
 func (s *State) trial() *State {
 	trial := *s
-	trial.Audit, trial.Checkpoints = nil, nil // their arrays belong to the States that are real
+	trial.Audit, trial.Checkpoints = nil, nil // appending would write to arrays that the real States share
 	return &trial
 }
 
-// joining returns what is widened when a token takes part in a slot: for the keys of the slot, and for those that it brings.
+// joining returns the access that admitting a token adds, both to the keys of the slot and to those on the token.
 func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
 	g, after := s.grounds(), slot
 	seat.Waits = false
@@ -150,13 +150,13 @@ func (s *State) joining(slot Slot, seat Seat) (changes []access.Change) {
 func (s *State) guardedPlaces(slot Slot) (places []access.Grant, guarded bool) {
 	places = s.grounds().places(slot)
 	if slices.ContainsFunc(places, func(g access.Grant) bool { return g.Way == access.Node && !g.Waits }) {
-		if slot.Former.stranded() { // people still guard those keys, but a serial number does not prove that a token is the same
+		if slot.Former.stranded() { // those keys are still guarded, but a serial number does not prove that a token is the same
 			slot.Former = slot.Former.anonymous(func(FormerToken) bool { return true })
 			places = append(places, slices.DeleteFunc(slot.formerPlaces(), func(g access.Grant) bool { return !g.HeldByPeople() })...)
 		}
 		return places, true
 	}
-	var last FormerToken // the others have left while it went on, so it may have keys that they are not to get
+	var last FormerToken // the others left while the slot was in use, so it may have keys that they must not get
 	for _, t := range slot.Former.Tokens {
 		if !t.Waited {
 			last = t

@@ -8,15 +8,15 @@ import (
 
 // An APIToken lets a program act for an account, with at most the rights of that account.
 type APIToken struct {
-	// ID is the name, a dot, and random characters. The audit log has only the ID, and stays readable without the token.
+	// ID is the name, a dot, and random characters. The audit log has only the ID, which stays readable after the token is gone.
 	ID      string      `json:"id"`
 	Hash    string      `json:"hash"`            // SHA-256 of the secret
-	Roles   []RoleGrant `json:"roles,omitempty"` // that it is limited to; empty: whichever the account has
+	Roles   []RoleGrant `json:"roles,omitempty"` // the roles that it is limited to; if empty, all roles of the account
 	Created time.Time   `json:"created"`
 	Expires time.Time   `json:"expires"`
 }
 
-// Name returns what its owner has called the token.
+// Name returns the name that the owner gave the token.
 func (t APIToken) Name() string { return apiTokenName(t.ID) }
 
 func apiTokenName(id string) string {
@@ -93,7 +93,7 @@ func (s *State) CheckAPIToken(a Actor, now time.Time) error {
 	return nil
 }
 
-// InPerson refuses an actor with an API token, for what only people may do.
+// InPerson returns an error if the actor uses an API token. It guards actions that only people may take.
 func (a Actor) InPerson() error {
 	if a.Token != "" {
 		return refuse("api-token-in-person", a.Token)
@@ -116,8 +116,8 @@ func (s *State) authorizeAPIToken(a Actor, p Permission, g grant, slot string) e
 	return refuse("api-token-limited", a.Token, p, clipTo(describeRoles(t.Roles), maxLabel*4))
 }
 
-// setsCredential reports whether a command creates or changes a credential, or gives as much, with another permission than
-// MayKeepAccount. An API token must not send it: a thief would keep access after the token has ended.
+// setsCredential reports whether a command creates or changes a credential, or gives equivalent access, with a permission other
+// than MayKeepAccount. An API token must not send it: a thief would keep access after the token is revoked.
 func setsCredential(cmd Command) bool {
 	switch c := cmd.(type) {
 	case *PutAccount:
@@ -137,7 +137,7 @@ const (
 	apiTokenRevoke = "api-token.revoke"
 )
 
-// CreateAPIToken gives the actor's own account a token. A token is never changed: other roles or another time need a new one.
+// CreateAPIToken adds a token to the actor's own account. Tokens are immutable: other roles or another expiry need a new one.
 type CreateAPIToken struct {
 	Account string      `json:"account"`
 	ID      string      `json:"id"` // NewAPITokenID
@@ -169,7 +169,7 @@ func (c *CreateAPIToken) validate() error {
 	return check(checkAccountName(c.Account), checkAPITokenID(c.ID), About("roles", checkRoles(c.Roles)), checkTime("the expiry", c.Expires))
 }
 
-// allowed refuses before policies are asked, so that nobody approves in vain.
+// allowed runs before policies are checked, so that nobody approves a command that would be refused.
 func (c *CreateAPIToken) allowed(s *State, m Meta) error {
 	a, err := s.personal(c.Account, m)
 	if err != nil {
@@ -233,7 +233,7 @@ func (c *CreateAPIToken) apply(s *State, m Meta) error {
 	return nil
 }
 
-// RevokeAPIToken ends a token, also one that waits for approval. Its owner may do that, the token itself, and anyone who manages accounts.
+// RevokeAPIToken revokes a token, even one that waits for approval. Its owner, the token itself and account managers may send it.
 type RevokeAPIToken struct {
 	Account string `json:"account"`
 	ID      string `json:"id"`
@@ -265,7 +265,7 @@ func (c *RevokeAPIToken) apply(s *State, m Meta) error {
 	return nil
 }
 
-// A PendingAPIToken has a secret already, which works once a request is approved.
+// A PendingAPIToken already has a secret, which works once its request is approved.
 type PendingAPIToken struct {
 	APIToken
 	Approval string
@@ -285,7 +285,7 @@ func (s *State) PendingAPITokens(account string, now time.Time) (list []PendingA
 	return list
 }
 
-// removeAPITokens removes some tokens of an account, withdraws their requests for approval, and returns them.
+// removeAPITokens removes and returns the matching tokens of an account, and withdraws their requests for approval.
 func (s *State) removeAPITokens(account string, m Meta, which func(APIToken) bool) []APIToken {
 	a := s.Accounts[account]
 	removed, _ := dropped(a.APITokens, func(t APIToken) bool { return !which(t) })
@@ -308,14 +308,14 @@ func (s *State) withdrawRequests(m Meta, why string, which func(Approval) bool) 
 	}
 }
 
-// revokeAPITokens removes some tokens of an account as the consequence of something else, and records why.
+// revokeAPITokens removes the matching tokens of an account as a side effect of another command, and records why.
 func (s *State) revokeAPITokens(account string, m Meta, why string, which func(APIToken) bool) {
 	for _, t := range s.removeAPITokens(account, m, which) {
 		s.record(m, Entry{Act: apiTokenRevoke, Object: "account/" + account, Result: Done, Detail: "API token " + t.ID + ", because " + why})
 	}
 }
 
-// endAPITokens revokes all tokens of some accounts, including those that still wait for approval.
+// endAPITokens revokes all tokens of the accounts, including those that wait for approval.
 func (s *State) endAPITokens(m Meta, why string, accounts ...string) {
 	for _, name := range accounts {
 		s.revokeAPITokens(name, m, why, func(APIToken) bool { return true })
@@ -323,8 +323,7 @@ func (s *State) endAPITokens(m Meta, why string, accounts ...string) {
 	s.withdrawRequests(m, why, func(a Approval) bool { return a.Kind == apiTokenCreate && slices.Contains(accounts, a.Asker.Name) })
 }
 
-// ungrantAPITokens does for tokens what ungrant does for accounts. A token that has no role left is revoked: without roles, it would
-// have all of its account's.
+// ungrantAPITokens is ungrant for tokens. It revokes a token that has no role left, which would get all roles of its account.
 func (s *State) ungrantAPITokens(label string, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		s.revokeAPITokens(name, m, "its only slot "+label+" was removed", func(t APIToken) bool {

@@ -5,20 +5,19 @@ import (
 	"time"
 )
 
-// Who can log in to an account besides its owner: anyone who has chosen its password, and anyone who has added a certificate to it.
-// That must not make one person an approver of their own requests.
+// Anyone who has chosen an account's password or added a certificate to it can log in to it. That must not let one person
+// approve their own requests.
 
-// Given is the last password of an account that somebody else has chosen, and so knows.
+// Given records the last password of an account that another person has chosen, and therefore knows.
 type Given struct {
 	By       string    `json:"by"`
 	Time     time.Time `json:"time"`
-	Replaced time.Time `json:"replaced,omitzero"` // when another one was chosen by somebody logged in with it; zero: not yet
+	Replaced time.Time `json:"replaced,omitzero"` // when a user who logged in with it chose another; zero: not yet
 }
 
-// open reports whether the password is still in use.
 func (g Given) open() bool { return g.By != "" && g.Replaced.IsZero() }
 
-// given is the password that the actor just chooses for another's account.
+// given returns the record of a password that the actor sets for another account.
 func (s *State) given(m Meta) Given {
 	if s.Protocol() < protocolGuards {
 		return Given{}
@@ -31,14 +30,14 @@ func (a Account) knownTo(who Actor) bool {
 	return who.Kind == ByAccount && a.Given.open() && a.Given.By == who.String()
 }
 
-// Foreign are the certificates that somebody else has added to the account.
+// Foreign returns the certificates that other users have added to the account.
 func (a Account) Foreign() []ClientCertificate {
 	return slices.DeleteFunc(slices.Clone(a.Certificates), func(c ClientCertificate) bool {
 		return c.By == "" || c.By == Actor{Kind: ByAccount, Name: a.Name}.String()
 	})
 }
 
-// approves reports whether some policy has the holders of a role approve.
+// approves reports whether some policy requires approval by the role.
 func (s *State) approves(role string) bool {
 	for _, p := range s.Policies {
 		if p.Role == role {
@@ -48,7 +47,7 @@ func (s *State) approves(role string) bool {
 	return false
 }
 
-// joinsApprovers reports whether a change of an account makes its owner one of those who approve.
+// joinsApprovers reports whether a change of an account makes its owner an approver.
 func (s *State) joinsApprovers(c *PutAccount, actor Actor) bool {
 	for _, p := range s.Policies {
 		if s.makesApprover(c, actor, p.Role) {
@@ -58,7 +57,7 @@ func (s *State) joinsApprovers(c *PutAccount, actor Actor) bool {
 	return false
 }
 
-// cleanLogins leaves those who have a role, and begin to approve, with their own ways to log in.
+// cleanLogins removes credentials that others have added from the accounts with a role, when those become approvers.
 func (s *State) cleanLogins(role string, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		if a := s.Accounts[name]; a.Has(role) && len(a.Foreign()) > 0 {
@@ -67,7 +66,7 @@ func (s *State) cleanLogins(role string, m Meta) {
 	}
 }
 
-// withOwnLogins is an account without the certificates that others have added. Anyone who is logged in with one is logged out.
+// withOwnLogins returns the account without the certificates that others have added. Anyone logged in with one is logged out.
 func (s *State) withOwnLogins(a Account, m Meta) Account {
 	foreign := a.Foreign()
 	if len(foreign) == 0 {

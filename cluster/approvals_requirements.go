@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// What people are shown about the approvals that something needs. Nothing here is used to decide.
+// This file describes required approvals for display. Nothing here is used for authorization.
 
 // A Requirement is one reason why a request needs approval, and how far it is met.
 type Requirement struct {
@@ -47,7 +47,7 @@ func (s *State) BarredChanges(a Approval) []access.Change {
 	return slices.DeleteFunc(s.widening(cmd, s.asking(a)), func(c access.Change) bool { return !c.Barred })
 }
 
-// OriginsOf returns the labels of the slots that the keys of a request come from now. Approval.From has those of its time.
+// OriginsOf returns the labels of the current origins of a request's keys. Approval.From has those from when it was made.
 func (s *State) OriginsOf(a Approval) []string {
 	if act, begins := a.Asks().(*BeginAct); begins {
 		return labels(s.withIDs(act.origins(s)))
@@ -64,7 +64,7 @@ func (s *State) Inherited(a Approval) Slot {
 	return slot
 }
 
-// NowIn returns the label of the slot that has a token which has left another; empty if none does. Serial numbers are not unique, so
+// NowIn returns the label of the slot that now has a token removed from another, or "". Serial numbers are not unique, so
 // on another node the token must have brought keys of that slot.
 func (s *State) NowIn(left Slot, t FormerToken) string {
 	for _, label := range sorted(s.Slots) {

@@ -10,10 +10,10 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// People approve an act together with who gains access by it. A request keeps a digest of that, and holds only while it is the same.
+// An approval covers an act and who gains access by it. A request stores a digest of that, and is valid only while it is unchanged.
 // Otherwise its requester could replace a harmless token by one of their own between the approval and the act.
 
-// AccessChanges returns who would gain access by what a request is about, if it were carried out now.
+// AccessChanges returns who would gain access if a request were carried out now.
 func (s *State) AccessChanges(a Approval) (changes []access.Change) {
 	cmd := a.Asks()
 	if cmd == nil {
@@ -36,8 +36,8 @@ func (s *State) gains(cmd Command, m Meta) []access.Change {
 	return append(s.widening(cmd, m), s.receiving(cmd)...)
 }
 
-// receiving returns the grants of the tokens to which a command sends keys of their own slot. That is no widening: they were
-// let in to get keys. But those who approve want to know who has them.
+// receiving returns the grants of the tokens to which a command sends keys of their own slot. That adds no access, since they
+// were admitted to get keys, but approvers need to see who has them.
 func (s *State) receiving(cmd Command) (changes []access.Change) {
 	var nodes []string
 	switch c := cmd.(type) {

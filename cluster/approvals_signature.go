@@ -15,7 +15,7 @@ import (
 	"slices"
 )
 
-// Signature is what a person's passkey signed: one request for approval (WebAuthn level 3, section 7.2). Every node
+// Signature is a passkey's signature over one request for approval (WebAuthn level 3, section 7.2). Every node
 // checks it, so no node can approve in the name of a person.
 type Signature struct {
 	Passkey       []byte `json:"passkey"`       // the ID of the passkey
@@ -32,23 +32,23 @@ func (s *Signature) validate() error {
 		checkRange("the size of the authenticator data", len(s.Authenticator), minAuthenticator, maxClientData), checkRange("the size of a signature", len(s.Signature), 1, maxPublicKey))
 }
 
-// Console is the address of the page on which it was signed, as the browser says.
+// Console returns the origin of the page on which it was signed, as the browser reported it.
 func (s *Signature) Console() string {
 	var client struct {
 		Origin string `json:"origin"`
 	}
-	json.Unmarshal(s.Client, &client) // what cannot be read has no origin
+	json.Unmarshal(s.Client, &client) // malformed data has no origin
 	return clip(client.Origin)
 }
 
-// VoteChallenge is what a passkey signs to approve exactly the act with this hash, as this request.
+// VoteChallenge returns the challenge that a passkey signs to approve exactly this request and its act.
 func (s *State) VoteChallenge(a Approval) []byte {
-	said, _ := json.Marshal([]string{"keyferry-vote-1", s.Cluster.ID, a.ID, a.Hash}) // of strings it cannot fail
+	said, _ := json.Marshal([]string{"keyferry-vote-1", s.Cluster.ID, a.ID, a.Hash}) // strings always marshal
 	sum := sha256.Sum256(said)
 	return sum[:]
 }
 
-// Where flags and counter are in the authenticator data (WebAuthn, section 6.1).
+// Positions of the flags and the counter in the authenticator data (WebAuthn, section 6.1).
 const (
 	minAuthenticator = 37
 	flagsAt          = 32
@@ -56,8 +56,8 @@ const (
 	userVerified     = 4
 )
 
-// verify checks a signature by a passkey under a challenge, and returns the passkey's counter. The client data is compared
-// as bytes (WebAuthn, section 5.8.1.2): so all programs come to the same verdict.
+// verify checks a passkey's signature over a challenge, and returns the passkey's counter. The client data is compared
+// as bytes (WebAuthn, section 5.8.1.2), so that all versions reach the same result.
 func (s *Signature) verify(p Passkey, challenge []byte) (count uint32, err error) {
 	begins := `{"type":"webauthn.get","challenge":"` + base64.RawURLEncoding.EncodeToString(challenge) + `","origin":`
 	flags := s.Authenticator[flagsAt]
@@ -83,8 +83,8 @@ var (
 	coseF4   = []byte{0x21, 0x43, 1, 0, 1}                          // and then this
 )
 
-// publicKey reads the COSE_Key of a passkey; nil: it cannot sign approvals. What comes with it is compared byte by byte, as
-// a library may read more or less in its next version, and all nodes have to agree.
+// publicKey parses the COSE_Key of a passkey, or returns nil if it cannot sign approvals. The framing is compared byte by byte,
+// because a later version of a library may accept other input, and all nodes must agree.
 func publicKey(cose []byte) crypto.PublicKey {
 	if k, ok := bytes.CutPrefix(cose, coseP256); ok && len(k) == 32+len(coseY)+32 && bytes.HasPrefix(k[32:], coseY) {
 		key, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), slices.Concat([]byte{4}, k[:32], k[32+len(coseY):]))
@@ -115,13 +115,12 @@ func verifies(cose, data, signature []byte) bool {
 	return false
 }
 
-// Signs reports whether a passkey can sign approvals: those with ES256, EdDSA or RS256 can, which is what devices have.
+// Signs reports whether a passkey can sign approvals. That needs ES256, EdDSA or RS256, which devices commonly use.
 func (p Passkey) Signs() bool { return publicKey(p.Key) != nil }
 
-// signs reports whether an account has a passkey that can sign approvals.
 func (a Account) signs() bool { return slices.ContainsFunc(a.Passkeys, Passkey.Signs) }
 
-// checkSignature verifies the signature under a vote of an account, and remembers the counter of its passkey.
+// checkSignature verifies the signature of an account's vote, and stores the counter of its passkey.
 func (s *State) checkSignature(a Approval, account Account, signature *Signature) error {
 	i := slices.IndexFunc(account.Passkeys, func(p Passkey) bool { return bytes.Equal(p.ID, signature.Passkey) })
 	if i < 0 {

@@ -1,10 +1,10 @@
 package cluster
 
-// A node vouches for who is logged in on it, so what people have said there is worth as much as the node is.
+// A node vouches for the users logged in on it, so their votes and requests are only as trustworthy as the node.
 
-// vouches reports whether a node still vouches for a vote: it is the member that it was then. A node that was stolen or removed vouches
-// for nobody, and neither does another machine that got its name. A vote from before protocol 3 does not say when its node had joined, so
-// it is compared by its time, which is wrong where the leader's clock was behind.
+// vouches reports whether the node of a vote is still the same member. A stolen or removed node vouches for nobody, and neither does
+// another machine that got its name. A vote from before protocol 3 does not record when its node joined, so its time is compared
+// instead, which is wrong if the leader's clock was behind.
 func (s *State) vouches(v Vote) bool {
 	if s.Protocol() < protocolGuards {
 		return true
@@ -26,7 +26,7 @@ func (s *State) Counts(a Approval, v Vote) bool {
 	return false
 }
 
-// silence ends what was asked for on a node that is no member any more.
+// silence ends the requests that were made on a node that is no longer a member.
 func (s *State) silence(node string, m Meta) {
 	if s.Protocol() < protocolGuards {
 		return

@@ -81,7 +81,7 @@ func (c *TakeTurn) apply(s *State, m Meta) error {
 	return nil
 }
 
-// endTurn drops the turn of a node. No turns are nil, as in a state that was read from a snapshot.
+// endTurn drops the turn of a node. An empty map becomes nil, as in a state that was read from a snapshot.
 func (a *App) endTurn(node string) {
 	if a.Turns = without(a.Turns, node); len(a.Turns) == 0 {
 		a.Turns = nil

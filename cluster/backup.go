@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Backup is what the cluster agrees on about its backups. Each node creates its own, which takes no secret: the recovery code
-// is on paper, and the State has only what seals a backup.
+// Backup holds the replicated state of backups. Each node creates its own backups, which needs no secret: the recovery code
+// is on paper, and the State has only the public values that seal a backup.
 type Backup struct {
 	Code  RecoveryCode           `json:"code,omitzero"`
 	Cards BackupCards            `json:"cards,omitzero"`
 	Plan  BackupPlan             `json:"plan,omitzero"`
-	Runs  map[string][]BackupRun `json:"runs,omitempty"`     // by node: how its last backup went, at each place where it stores them
+	Runs  map[string][]BackupRun `json:"runs,omitempty"`     // by node: the result of its last backup to each destination
 	After *Restored              `json:"restored,omitempty"` // the last restore of the whole cluster
 
 	Drills []Drill `json:"drills,omitempty"` // the newest last
@@ -26,18 +26,18 @@ func (b Backup) IsZero() bool {
 	return b.Code.By == "" && b.Cards.IsZero() && b.Plan == (BackupPlan{}) && len(b.Runs) == 0 && b.After == nil && len(b.Drills) == 0 && len(b.Keys) == 0
 }
 
-// RecoveryCode is what is known of the code that opens all backups: not the code.
+// RecoveryCode holds the public values of the code that opens all backups, but not the code.
 type RecoveryCode struct {
 	Public []byte    `json:"public"` // seals backups
 	Owner  string    `json:"owner"`  // CertificateHash of the owner that Vouch is about
-	Vouch  []byte    `json:"vouch"`  // lets the code confirm which cluster a backup is of
+	Vouch  []byte    `json:"vouch"`  // lets the code confirm which cluster a backup belongs to
 	Set    time.Time `json:"set"`
 	By     string    `json:"by"`
 
-	Lock []byte `json:"lock,omitempty"` // of the backup key, for which the keys in backups are wrapped: how the code opens it inside an HSM
+	Lock []byte `json:"lock,omitempty"` // lets the code open, inside an HSM, the backup key for which the keys in backups are wrapped
 }
 
-// Digest names the code: the SHA-256 of its public key, in hexadecimal. "" while there is none.
+// Digest returns the SHA-256 of the code's public key in hexadecimal, or "" if there is no code.
 func (c RecoveryCode) Digest() string {
 	if len(c.Public) == 0 {
 		return ""
@@ -80,13 +80,13 @@ const (
 	maxKeyLock   = 64 << 10 // for 5 of 9 smart cards
 )
 
-// SetRecoveryCode sets the recovery code, replaces it, or lets the same code confirm the present owner of the cluster.
+// SetRecoveryCode sets the recovery code, replaces it, or lets the same code confirm the current owner of the cluster.
 type SetRecoveryCode struct {
 	Public   []byte `json:"public"`
 	Owner    string `json:"owner"` // CertificateHash
 	Vouch    []byte `json:"vouch"`
 	Replaces string `json:"replaces,omitempty"` // Digest of the code that its author wants to replace
-	Lock     []byte `json:"lock,omitempty"`     // of a new backup key; empty: the one that there is stays
+	Lock     []byte `json:"lock,omitempty"`     // of a new backup key; if empty, the current one stays
 }
 
 func (c *SetRecoveryCode) Kind() string { return recoveryCode }
@@ -99,7 +99,7 @@ func (c *SetRecoveryCode) describe() (string, string) {
 	return "backup/recovery-code", detail
 }
 
-// CheckValue is the beginning of a digest, as people compare it.
+// CheckValue returns the beginning of a digest, for users to compare.
 func CheckValue(digest string) string {
 	if len(digest) < 16 {
 		return ""
@@ -145,7 +145,7 @@ func (c *SetRecoveryCode) apply(s *State, m Meta) error {
 	return nil
 }
 
-// SetBackupPlan says when nodes create backups.
+// SetBackupPlan sets when nodes create backups.
 type SetBackupPlan struct {
 	Every int `json:"every"`
 	At    int `json:"at"`
@@ -165,7 +165,7 @@ func (c *SetBackupPlan) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// ReportBackups is a node's word on its backups: all places where it stores them.
+// ReportBackups is a node's report on its backups, for all its destinations.
 type ReportBackups struct {
 	Runs []BackupRun `json:"runs"`
 }
@@ -202,7 +202,7 @@ func (c *ReportBackups) apply(s *State, m Meta) error {
 	return nil
 }
 
-// forgetBackups forgets what a node has said of its backups. The files stay.
+// forgetBackups drops a node's reports on its backups. The files stay.
 func (s *State) forgetBackups(node string) {
 	if _, told := s.Backup.Runs[node]; told {
 		(&ReportBackups{}).apply(s, Meta{Node: node})
@@ -214,7 +214,7 @@ func (s *State) forgetBackups(node string) {
 	}
 }
 
-// StillClosed lists the accounts that a restore has closed and nobody has opened since, in order.
+// StillClosed returns the accounts that a restore has disabled and nobody has enabled since, sorted.
 func (s *State) StillClosed() []string {
 	if s.Backup.After == nil {
 		return nil

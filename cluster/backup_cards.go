@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// BackupCards are the smart cards for backups. Once some of them protect the keys in backups, those keys are never again written
-// for the recovery code alone: a lost card is answered with another backup key, for the cards that are left.
+// BackupCards holds the smart cards for backups. Once cards protect the keys in backups, those keys are never again written
+// for the recovery code alone: if a card is lost, the remaining cards get a new backup key.
 type BackupCards struct {
 	Known []BackupCard `json:"known,omitempty"` // in the order in which they were registered
 	Need  int          `json:"need,omitempty"`  // how many of those with a share open the keys; 0: the recovery code alone does
@@ -20,24 +20,24 @@ type BackupCards struct {
 	By    string       `json:"by,omitempty"`
 }
 
-// A BackupCard is known by its public key: programs read different serial numbers from the same card.
+// A BackupCard is identified by its public key, because programs read different serial numbers from the same card.
 type BackupCard struct {
 	Point  []byte    `json:"point"` // uncompressed, on P-256, P-384 or P-521
 	Holder string    `json:"holder"`
 	Added  time.Time `json:"added"`
 	By     string    `json:"by"`
-	Share  int       `json:"share,omitempty"` // that it opens, from 1; 0: none
+	Share  int       `json:"share,omitempty"` // the number of the share that it opens, from 1; 0: none
 
-	Lost bool `json:"lost,omitempty" since:"4"` // a custodian who had it too has removed it as lost
+	Lost bool `json:"lost,omitempty" since:"4"` // a custodian who also used it has removed it as lost
 }
 
 // IsZero reports whether no card is known.
 func (c BackupCards) IsZero() bool { return len(c.Known) == 0 && c.Need == 0 }
 
-// Check tells a card from others: people compare it.
+// Check returns the check value by which users tell cards apart.
 func (c BackupCard) Check() string { return CardCheck(c.Point) }
 
-// CardCheck is the check value of the card with this public key.
+// CardCheck returns the check value of the card with this public key.
 func CardCheck(point []byte) string {
 	sum := sha256.Sum256(point)
 	return CheckValue(hex.EncodeToString(sum[:]))
@@ -56,7 +56,7 @@ const (
 	protocolHolders = 4 // nobody gets a second share by the card of another person
 )
 
-// PutBackupCard registers a card, or says that another person has it now.
+// PutBackupCard registers a card, or changes its holder.
 type PutBackupCard struct {
 	Point  []byte `json:"point"`
 	Holder string `json:"holder"`
@@ -133,7 +133,7 @@ type ProtectBackups struct {
 	Holders []string `json:"holders,omitempty" since:"4"`
 }
 
-// subject is set from protocol 4 on. Each try creates another lock.
+// subject is set from protocol 4 on, because each attempt creates another lock.
 func (c *ProtectBackups) subject() string {
 	if len(c.Holders) == 0 {
 		return ""
@@ -217,7 +217,7 @@ func (c *ProtectBackups) apply(s *State, m Meta) error {
 	return nil
 }
 
-// Digest names the backup key that cards open: "" while there is none.
+// Digest identifies the backup key that cards open. It is "" if there is none.
 func (c BackupCards) Digest() string {
 	if len(c.Lock) == 0 {
 		return ""

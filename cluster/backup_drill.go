@@ -29,10 +29,9 @@ func (d Drill) Good() bool { return d.Failed == 0 }
 // Passed reports whether the drill is Good, and no key was missing.
 func (d Drill) Passed() bool { return d.Good() && d.Absent <= d.Excused }
 
-// maxDrills is how many are remembered.
 const maxDrills = 20
 
-// RecordDrill is a node's word on a drill.
+// RecordDrill is a node's report of a drill.
 type RecordDrill struct {
 	Drill Drill `json:"drill"`
 }

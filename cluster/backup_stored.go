@@ -5,7 +5,7 @@ import "time"
 // Each node keeps a catalog of its stored backups, and reports only what the others need: for each key, the newest file that restores
 // it. So the state grows with the keys, not with the backups. Package internal/backups/catalog reads and writes these reports.
 
-// BackedUp is which stored backups of a node restore the keys of a slot.
+// BackedUp lists the stored backups of a node that restore the keys of a slot.
 type BackedUp struct {
 	Node  string         `json:"node"`
 	Slot  string         `json:"slot"`
@@ -18,7 +18,7 @@ type StoredBackup struct {
 	File    string    `json:"file"`
 	ID      string    `json:"id"`
 	Created time.Time `json:"created"`         // by the clock of its node
-	Index   uint64    `json:"index"`           // of the state in it, which orders backups whatever the clocks say
+	Index   uint64    `json:"index"`           // of the state in it; orders backups regardless of clocks
 	Local   bool      `json:"local,omitempty"` // it is on the machine of its node
 	Opens   string    `json:"opens"`           // digest of the recovery code and the backup key that it needs
 	Keys    []byte    `json:"keys"`            // those for which it is the newest, KeyMarkSize bytes each

@@ -16,10 +16,10 @@ type CustodianCard struct {
 	Point []byte    `json:"point"` // uncompressed, on P-256, P-384 or P-521
 	Added time.Time `json:"added"`
 
-	Software bool `json:"software,omitempty"` // the program that read it has said that it is a file
+	Software bool `json:"software,omitempty"` // the program that read it reported that it is a file
 }
 
-// Check is the check value of the card.
+// Check returns the check value of the card.
 func (c CustodianCard) Check() string { return CardCheck(c.Point) }
 
 // A CardShare is a share, encrypted for one smart card with HPKE.
@@ -102,7 +102,7 @@ type SlotShare struct {
 	Share
 }
 
-// Shares returns the shares for which is reports true, by slot and generation.
+// Shares returns the shares that satisfy is, ordered by slot and generation.
 func (s *State) Shares(is func(Share) bool) (list []SlotShare) {
 	for _, label := range sorted(s.Slots) {
 		for _, p := range s.Slots[label].Custody {
@@ -157,7 +157,7 @@ type AddCustodianCard struct {
 	Point    []byte `json:"point"`
 	Software bool   `json:"software,omitempty"`
 
-	// Beside is the registered card that has agreed to a spare. Without that, somebody with the password alone could add a card
+	// Beside is the registered card that has authorized a spare. Without it, anyone with the password alone could add a card
 	// unnoticed, and get a share of the next code.
 	Beside []byte        `json:"beside,omitempty"`
 	Copies []CopiedShare `json:"copies,omitempty"` // of the shares of that card
@@ -225,7 +225,7 @@ func (c *AddCustodianCard) apply(s *State, m Meta) error {
 		switch {
 		case share.Account != c.Account || share.On(c.Point):
 			continue
-		case i < 0: // a spare has all that the other card has
+		case i < 0: // a spare gets all shares of the other card
 			return refuse("custodian-cards-changed", c.Account)
 		case len(share.Cards) >= maxCardsOfShare:
 			return refuse("share-cards-full", share.Slot, maxCardsOfShare)
@@ -242,7 +242,7 @@ func (c *AddCustodianCard) apply(s *State, m Meta) error {
 	return nil
 }
 
-// RemoveCustodianCard ends the registration of a card, by its holder or a security officer. It is never refused for leaving too few
+// RemoveCustodianCard unregisters a card. Its holder or a security officer may send it. It is never refused for leaving too few
 // custodians: a stolen card must not count, and registering the card again undoes it.
 type RemoveCustodianCard struct {
 	Account string `json:"account"`
@@ -269,7 +269,7 @@ func (c *RemoveCustodianCard) apply(s *State, m Meta) error {
 	return nil
 }
 
-// markLost tells the security officers about a card that is registered for backups, too. Only they can replace it there.
+// markLost flags a card that is also registered for backups, because only security officers can replace it there.
 func (s *State) markLost(point []byte, lost bool) {
 	if i := s.Backup.Cards.find(point); i >= 0 {
 		s.Backup.Cards.Known = slices.Clone(s.Backup.Cards.Known)
@@ -311,7 +311,7 @@ func (c *HandOverCard) apply(s *State, m Meta) error {
 		return refuse("custodian-cards-changed", cmp.Or(from, c.From))
 	case !slices.ContainsFunc(shares, func(share SlotShare) bool { return share.Account != c.Account }):
 		return refuse("card-without-shares", CardCheck(c.Point)) // no policy would see it, and it would get the account's next shares
-	case len(s.Custodians[c.Account].Cards) > 0: // a second card needs the agreement of the first: see AddCustodianCard
+	case len(s.Custodians[c.Account].Cards) > 0: // the first card must authorize a second: see AddCustodianCard
 		return refuse("card-has-holder", c.Account)
 	}
 	for _, share := range shares {

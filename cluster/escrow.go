@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Escrow is the keys that the cluster keeps for the day when their tokens have lost them. Each is wrapped for a master escrow key, so
-// it can be opened only by an HSM that has that one, and handed on only to a token that people have approved.
+// Escrow holds copies of keys in case their tokens lose them. Each is wrapped for a master escrow key, so only an HSM with
+// that key can open it, and it is passed on only to an approved token.
 type Escrow struct {
 	Default string               `json:"default,omitempty"` // slot whose active master escrow key new keys are wrapped for
 	Masters map[string]MasterKey `json:"masters,omitempty"` // by fingerprint
@@ -25,7 +25,7 @@ func (e Escrow) IsZero() bool { return e.Default == "" && len(e.Masters) == 0 &&
 type MasterKey struct {
 	Slot    string    `json:"slot"`
 	Label   string    `json:"label"`
-	Public  []byte    `json:"public"`           // uncompressed P-521 point; none where it is an RSA key
+	Public  []byte    `json:"public"`           // uncompressed P-521 point; empty for an RSA key
 	Active  bool      `json:"active,omitempty"` // new keys are wrapped for it; at most one in each slot
 	Created time.Time `json:"created"`          // set by apply
 	By      string    `json:"by"`
@@ -41,7 +41,7 @@ func (k MasterKey) Transport() []byte {
 	return k.Public
 }
 
-// An Escrowed key is what the cluster keeps of a key.
+// Escrowed is the copy of a key in escrow.
 type Escrowed struct {
 	Slot    string    `json:"slot"` // where it was when it came into escrow
 	Node    string    `json:"node"`
@@ -53,7 +53,7 @@ type Escrowed struct {
 	Time    time.Time `json:"time"`            // set by apply
 	By      string    `json:"by"`
 	SHA256  string    `json:"sha256"`  // of Wrapped
-	Wrapped []byte    `json:"wrapped"` // the key with its attributes, as node/escrow writes it; carried unread
+	Wrapped []byte    `json:"wrapped"` // the key with its attributes, as node/escrow writes it; opaque here
 
 	Checks map[string]EscrowCheck `json:"checks,omitempty" since:"4"` // by node; set by ReportEscrowed
 }
@@ -61,7 +61,7 @@ type Escrowed struct {
 // Limits of escrow.
 const (
 	maxMasters  = 100
-	maxEscrowed = 5000     // a slot as planned for: with 1 to 4 KiB each, every node has them in memory
+	maxEscrowed = 5000     // the planned size of a slot; every node has them in memory, at 1 to 4 KiB each
 	maxWrapped  = 32 << 10 // before ProtocolMLDSA: a key of RSA 16384 has 10 KiB
 	maxMLDSA    = 60 << 10 // ML-DSA-87 takes 10 KiB for the key and for each certificate, which keys of any type may have
 	pointP521   = 133
@@ -75,7 +75,7 @@ const (
 	escrowRecover = "escrow.recover"
 )
 
-// ActiveMaster is the master escrow key that new keys are wrapped for; "" where there is none.
+// ActiveMaster returns the master escrow key that new keys are wrapped for, or "".
 func (e Escrow) ActiveMaster() string {
 	for _, fp := range sorted(e.Masters) {
 		if m := e.Masters[fp]; m.Active && m.Slot == e.Default {
@@ -85,7 +85,7 @@ func (e Escrow) ActiveMaster() string {
 	return ""
 }
 
-// Needing lists the labels of the keys in escrow that only a master escrow key opens.
+// Needing returns the labels of the keys in escrow that are wrapped for a master escrow key.
 func (e Escrow) Needing(master string) (labels []string) {
 	for _, k := range e.Keys {
 		if k.Master == master {
@@ -104,10 +104,10 @@ func (s *State) keepsMaster(fingerprint string) error {
 	return nil
 }
 
-// someNames are the first of some names, as many as fit on a line.
+// someNames joins names, and truncates the result to fit on a line.
 func someNames(names []string) string { return clipTo(strings.Join(names, ", "), maxText/2) }
 
-// AddMaster says that a master escrow key was created on the node where the actor works. The first one of a slot is active, and the
+// AddMaster records that a master escrow key was created on the actor's node. The first one of a slot is active, and the
 // first slot with one becomes the default.
 type AddMaster struct {
 	Key    string `json:"key"` // fingerprint
@@ -162,7 +162,7 @@ func (c *AddMaster) apply(s *State, m Meta) error {
 	return nil
 }
 
-// activateMaster has new keys wrapped for a master escrow key, and for no other one of its slot.
+// activateMaster makes a master escrow key the only active one of its slot.
 func (s *State) activateMaster(fingerprint string) {
 	slot := s.Escrow.Masters[fingerprint].Slot
 	masters := make(map[string]MasterKey, len(s.Escrow.Masters))
@@ -175,7 +175,7 @@ func (s *State) activateMaster(fingerprint string) {
 	s.Escrow.Masters = masters
 }
 
-// ActivateMaster says which master escrow key of its slot new keys are wrapped for.
+// ActivateMaster selects the master escrow key of its slot that new keys are wrapped for.
 type ActivateMaster struct {
 	Key string `json:"key"` // fingerprint
 }
@@ -220,7 +220,7 @@ func (c *RemoveMaster) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// SetEscrowSlot says whose active master escrow key new keys are wrapped for.
+// SetEscrowSlot selects the slot whose active master escrow key new keys are wrapped for.
 type SetEscrowSlot struct {
 	Slot string `json:"slot"`
 }
@@ -268,7 +268,7 @@ func (s *State) mayBeDefault(label string, a Actor) error {
 	return nil
 }
 
-// PutEscrowed takes a key of the node where the actor works into escrow.
+// PutEscrowed puts a key of the actor's node into escrow.
 type PutEscrowed struct {
 	Key      string   `json:"key"` // fingerprint
 	Escrowed Escrowed `json:"escrowed"`
@@ -314,7 +314,7 @@ func (c *PutEscrowed) apply(s *State, m Meta) error {
 	return nil
 }
 
-// guardsEscrowed refuses a key that the tokens with the master escrow key would guard less than its own, or that none could open.
+// guardsEscrowed refuses a key that the tokens with the master escrow key would protect less than its own, or that none could open.
 func (s *State) guardsEscrowed(e Escrowed, seat Seat) error {
 	master := s.Escrow.Masters[e.Master]
 	slot, err := s.slot(master.Slot)
@@ -336,7 +336,7 @@ func (s *State) guardsEscrowed(e Escrowed, seat Seat) error {
 	return nil
 }
 
-// CheckEscrow says why a key of a node in a slot cannot be taken into escrow now.
+// CheckEscrow returns why a node's key in a slot cannot be put into escrow now, or nil.
 func (s *State) CheckEscrow(slot, node string) error {
 	_, seat, err := s.seat(slot, node)
 	if err != nil {
@@ -349,7 +349,7 @@ func (s *State) CheckEscrow(slot, node string) error {
 	return s.guardsEscrowed(Escrowed{Slot: slot, Master: master}, seat)
 }
 
-// DropEscrowed ends the escrow of a key: what is kept of it is deleted.
+// DropEscrowed deletes the copy of a key from escrow.
 type DropEscrowed struct {
 	Key   string `json:"key"`   // fingerprint
 	Label string `json:"label"` // as its author saw it
@@ -372,7 +372,7 @@ func (c *DropEscrowed) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// mayRecover refuses an act that recovers a key where it would have to wait for approvals that cannot come, or could not end well.
+// mayRecover refuses the recovery of a key if its approvals cannot be obtained, or if it could not succeed.
 func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	// Other nodes hand out the key for this act, so the permission that its sender names is not enough.
 	if err := Authorize(s, m.Actor, m.Node, MayRecover, c.Slot); err != nil {
@@ -417,10 +417,10 @@ func (s *State) mayRecover(c *BeginAct, m Meta) error {
 	return nil
 }
 
-// levelOf is the security level that a key in escrow must have again.
+// levelOf returns the security level that a token needs to receive a key from escrow.
 func (s *State) levelOf(e Escrowed) int { return max(e.Level, s.Slots[e.Slot].Seats[e.Node].Level) }
 
-// recovered completes the record of a package with a key from escrow. It is for the token for which people have approved that.
+// recovered completes the record of a package with a key from escrow. The package must be for the approved token.
 func (s *State) recovered(p *Package, m Meta) error {
 	act := s.Acts[p.Backup.ID]
 	if len(p.Keys) != 1 || act.Act != escrowRecover || act.Recovers != p.Keys[0] || act.Node != m.Node || act.Object != "slot/"+p.Slot {

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// The cluster cannot read a copy in escrow, so it takes the word of nodes that have opened it. No single node's word is enough to
-// make a copy look good that another node could check, or to lose one that a policy guards. node/escrow/DESIGN.md has the reasons.
+// The cluster cannot read a copy in escrow, so it relies on reports of nodes that have opened it. No single node can make a copy
+// look good that another node could check, or discard one that a policy guards. node/escrow/DESIGN.md has the reasons.
 
 // ProtocolVerified is the first Protocol in which copies in escrow are verified.
 const ProtocolVerified = 4
 
-// MaxEscrowResults is how many copies one ReportEscrowed can be about.
+// MaxEscrowResults limits the number of copies in one ReportEscrowed.
 const MaxEscrowResults = 100
 
 const (
@@ -22,32 +22,32 @@ const (
 	escrowVerify = "escrow.verify"
 )
 
-// An EscrowCheck is a node's word on a copy that it has tried to open with the master escrow key.
+// An EscrowCheck is the result of a node's attempt to open a copy with the master escrow key.
 type EscrowCheck struct {
 	Time    time.Time `json:"time"`
 	Problem string    `json:"problem,omitempty"` // empty: the copy is the key that it is listed as
 }
 
-// An EscrowVerdict is what is known of a copy in escrow.
+// An EscrowVerdict is the verification status of a copy in escrow.
 type EscrowVerdict string
 
 // The verdicts.
 const (
-	EscrowVerified     EscrowVerdict = "verified"      // by another node than the one that listed it; this is final
+	EscrowVerified     EscrowVerdict = "verified"      // by a node other than the one that listed it; this is final
 	EscrowSelfVerified EscrowVerdict = "self-verified" // by the node that listed it, while no other one has the master escrow key
 	EscrowUnverified   EscrowVerdict = "unverified"
 	EscrowFailed       EscrowVerdict = "failed"
 )
 
-// Good reports whether people can rely on the copy.
+// Good reports whether the copy can be relied on.
 func (v EscrowVerdict) Good() bool { return v == EscrowVerified || v == EscrowSelfVerified }
 
-// Digest names a copy together with what is listed about it, so that a word on it cannot pass to its successor.
+// Digest identifies a copy together with its metadata, so that a report on it cannot apply to its replacement.
 func (e Escrowed) Digest() string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", []string{e.SHA256, e.Master, e.Node, e.Slot, e.Label, e.Use})))
 }
 
-// Confirmed reports whether another node than the one that listed a copy has verified it.
+// Confirmed reports whether a node other than the one that listed a copy has verified it.
 func (e Escrowed) Confirmed() bool {
 	for node, c := range e.Checks {
 		if c.Problem == "" && node != e.Node {
@@ -57,14 +57,14 @@ func (e Escrowed) Confirmed() bool {
 	return false
 }
 
-// EscrowVerifiers returns the nodes whose word counts on the copies for a master escrow key, in order. Any node can claim to have
+// EscrowVerifiers returns the nodes that may verify the copies for a master escrow key, sorted. Any node can claim to have
 // a key, so its token must also be admitted to the slot.
 func (s *State) EscrowVerifiers(master string) []string {
 	slot := s.Escrow.Masters[master].Slot
 	return slices.DeleteFunc(s.holdersOf(slot, master), func(node string) bool { return s.Slots[slot].Seats[node].Waits })
 }
 
-// EscrowVerdict says what is known of a copy.
+// EscrowVerdict returns the verification status of a copy.
 func (s *State) EscrowVerdict(e Escrowed) EscrowVerdict {
 	if e.Confirmed() {
 		return EscrowVerified
@@ -117,7 +117,7 @@ func (c *BeginAct) mayList(s *State) (master, fingerprint string) {
 	return "", ""
 }
 
-// keeping finds the act under way that may list a copy. An act that creates a key cannot name it, so it may list any key that is newer.
+// keeping finds the running act that may list a copy. An act that creates a key cannot name it, so it may list any newer key.
 func (s *State) keeping(fingerprint string, e Escrowed, m Meta) (newer Act, found bool) {
 	for _, id := range sorted(s.Acts) {
 		switch act := s.Acts[id]; {
@@ -172,7 +172,7 @@ func (s *State) dropReplacement(fingerprint string) {
 	}
 }
 
-// settleCopy ends the wait of a replacement once nothing can be lost by that. It changes Escrow.Keys in place.
+// settleCopy resolves a pending replacement once no key can be lost by that. It changes Escrow.Keys in place.
 func (s *State) settleCopy(fingerprint string, m Meta) {
 	next, waits := s.Escrow.Replacements[fingerprint]
 	old := s.Escrow.Keys[fingerprint]
@@ -188,12 +188,12 @@ func (s *State) settleCopy(fingerprint string, m Meta) {
 	s.record(m, Entry{Act: escrowVerify, Object: "escrow/" + fingerprint, Result: Done, Detail: clipTo(detail, maxText)})
 }
 
-// ReportEscrowed is a node's word on recorded copies that it has tried to open in its HSM.
+// ReportEscrowed is a node's report on the copies that it has tried to open in its HSM.
 type ReportEscrowed struct {
 	Results []EscrowResult `json:"results"`
 }
 
-// An EscrowResult is that word on one copy.
+// An EscrowResult is the part of a ReportEscrowed about one copy.
 type EscrowResult struct {
 	Key     string `json:"key"`  // fingerprint
 	Copy    string `json:"copy"` // Escrowed.Digest
@@ -212,8 +212,8 @@ func (c *ReportEscrowed) validate() error {
 	return checkRange("number of copies", len(c.Results), 1, MaxEscrowResults)
 }
 
-// apply ignores what is out of date or says nothing new. A node can take back a failure, since its HSM may have been at fault, but
-// not a success. So each node causes at most two entries in the trail for a copy.
+// apply ignores outdated and repeated results. A node can retract a failure, since its HSM may have been at fault, but
+// not a success. So each node causes at most two audit entries for a copy.
 func (c *ReportEscrowed) apply(s *State, m Meta) error {
 	s.Escrow.Keys, s.Escrow.Replacements = maps.Clone(s.Escrow.Keys), maps.Clone(s.Escrow.Replacements)
 	var passed, failed []EscrowResult
@@ -244,7 +244,7 @@ func (c *ReportEscrowed) apply(s *State, m Meta) error {
 	return nil
 }
 
-// recordChecks writes one entry for all copies of a report that have ended alike.
+// recordChecks writes one audit entry for all copies of a report that have the same result.
 func (s *State) recordChecks(m Meta, e Entry, results []EscrowResult, labels map[string]string) {
 	if len(results) == 0 {
 		return

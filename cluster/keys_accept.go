@@ -17,9 +17,9 @@ type Acceptance struct {
 	Reason string    `json:"reason"` // why it stays, for people
 }
 
-// Acceptance finds what was decided about a key.
+// Acceptance returns the acceptance of a key, if there is one.
 func (s *State) Acceptance(slot, fp string) (Acceptance, bool) {
-	if len(s.Accepted) == 0 { // as usual, for each of many keys
+	if len(s.Accepted) == 0 { // fast path: this is called for every key
 		return Acceptance{}, false
 	}
 	a, ok := s.Accepted[acceptedName(slot, fp)]
@@ -28,7 +28,7 @@ func (s *State) Acceptance(slot, fp string) (Acceptance, bool) {
 
 func acceptedName(slot, fp string) string { return fp + " " + slot }
 
-// AcceptKey records that a key which cannot travel stays where it is on purpose.
+// AcceptKey records that a key which cannot be copied stays where it is on purpose.
 type AcceptKey struct {
 	Slot   string `json:"slot"`
 	Key    string `json:"key"`   // fingerprint
@@ -82,7 +82,7 @@ func (c *AcceptKey) apply(s *State, m Meta) error {
 	return nil
 }
 
-// holdersOf are the nodes that have a key, in order.
+// holdersOf returns the nodes that have a key, sorted.
 func (s *State) holdersOf(slot, fp string) []string {
 	return slices.DeleteFunc(sorted(s.Keys[slot]), func(node string) bool { _, has := s.Keys[slot][node].Keys[fp]; return !has })
 }
@@ -92,7 +92,7 @@ func (s *State) stays(slot, fp string, holders []string) bool {
 	return !slices.ContainsFunc(holders, func(node string) bool { return s.Keys[slot][node].Keys[fp].Obstacle == "" })
 }
 
-// ReportKeyAgain takes an AcceptKey back.
+// ReportKeyAgain undoes an AcceptKey.
 type ReportKeyAgain struct {
 	Slot string `json:"slot"`
 	Key  string `json:"key"` // fingerprint
@@ -123,8 +123,7 @@ func (s *State) forgetAccepted(name string) {
 	}
 }
 
-// reconsider ends acceptances of a slot that are no longer about what was accepted: the key can travel, is gone from all
-// nodes, or is on a token where it was not.
+// reconsider ends the acceptances in a slot whose key can now be copied, is gone from all nodes, or is on another token.
 func (s *State) reconsider(slot string) {
 	if len(s.Accepted) == 0 {
 		return
@@ -142,8 +141,7 @@ func (s *State) reconsider(slot string) {
 	}
 }
 
-// sameSerial reports whether a node is one of some nodes, or has a token with the serial number of one of theirs in the slot:
-// several nodes may see one token.
+// sameSerial reports whether node is in nodes, or its token in the slot has the serial number of one of theirs: nodes may share a token.
 func (s *State) sameSerial(slot, node string, nodes []string) bool {
 	seats := s.Slots[slot].Seats
 	return slices.ContainsFunc(nodes, func(other string) bool {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A CertificateRecord is something about the certificates of a key that its tokens do not keep. apply does not read the DER.
+// A CertificateRecord holds certificate data of a key that its tokens do not store. apply does not parse the DER.
 type CertificateRecord struct {
 	Slot    string    `json:"slot"`
 	Key     string    `json:"key"`               // fingerprint
@@ -26,11 +26,11 @@ const (
 	KeptEarlier = "earlier" // a certificate of the key that was replaced
 	KeptIssued  = "issued"  // a certificate that the key has signed for a request
 	KeptRequest = "request" // the key's pending request; without DER it removes that
-	KeptPurpose = "purpose" // the key's purpose is no longer a default: somebody has chosen it, or stored a certificate
+	KeptPurpose = "purpose" // the key's purpose is no longer a default: a user has chosen it, or stored a certificate
 	KeptCurrent = "current" // the certificate of a key whose token cannot store it; without DER, the key awaits one
 )
 
-// keptPerKey is how many records of each kind a key has at most.
+// keptPerKey limits the records of each kind that a key has.
 var keptPerKey = map[string]int{KeptEarlier: 10, KeptIssued: 20, KeptRequest: 1, KeptPurpose: 1, KeptCurrent: 1}
 
 // Limits of the records of all keys, which every node has in memory.
@@ -51,7 +51,7 @@ func (r CertificateRecord) size() (n int) {
 	return n
 }
 
-// CertificateRecords are records, in the order in which they were added.
+// CertificateRecords lists records in the order in which they were added.
 type CertificateRecords []CertificateRecord
 
 // Of returns the records of one kind that a key has.
@@ -97,7 +97,7 @@ func (list CertificateRecords) fits(r CertificateRecord) bool {
 	return count <= maxKept/2 && total <= maxKeptTotal/2
 }
 
-// without returns a copy without some records; nil if none is left, as a snapshot has it.
+// without returns a copy without the matching records, or nil if none is left, as in a snapshot.
 func (list CertificateRecords) without(gone func(CertificateRecord) bool) CertificateRecords {
 	if list = slices.DeleteFunc(slices.Clone(list), gone); len(list) == 0 {
 		return nil
@@ -105,7 +105,7 @@ func (list CertificateRecords) without(gone func(CertificateRecord) bool) Certif
 	return list
 }
 
-// With returns the list with another record, and without those that have to make room for it.
+// With returns the list with r added, and without the records that are evicted for it.
 func (list CertificateRecords) With(r CertificateRecord) CertificateRecords {
 	like := func(o CertificateRecord) bool { return o.Key == r.Key && o.Slot == r.Slot && o.As == r.As }
 	if first := slices.IndexFunc(list, like); r.As == KeptEarlier && first >= 0 && bytes.Equal(list[first].DER[0], r.DER[0]) {
@@ -181,7 +181,7 @@ func (c *KeepCertificate) validate() error {
 		checkRange("number of certificates", len(r.DER), least, most), checkRange("size of the certificates", r.size(), 0, MaxKeptSize))
 }
 
-// recordedBy are the acts that leave each kind of record.
+// recordedBy lists the acts that create each kind of record.
 var recordedBy = map[string][]string{
 	KeptEarlier: {certificateIssue, certificateImport},
 	KeptIssued:  {certificateIssue},
@@ -190,7 +190,7 @@ var recordedBy = map[string][]string{
 	KeptCurrent: {certificateRequest, certificateIssue, certificateImport, keyCreate},
 }
 
-// Recording returns the latest act under way on a node that can leave a record, and whose actor may manage the keys of its slot.
+// Recording returns the latest running act on a node that can create a record, and whose actor may manage the keys of its slot.
 func (s *State) Recording(node string, r CertificateRecord) (latest Act, found bool) {
 	for _, id := range sorted(s.Acts) {
 		act := s.Acts[id]
@@ -223,11 +223,11 @@ func (c *KeepCertificate) apply(s *State, m Meta) error {
 	return nil
 }
 
-// rivalTime is how long the replacement of a certificate keeps other nodes from replacing it too. Its successor normally reaches
+// rivalTime limits how long the replacement of a certificate blocks other nodes from replacing it. The new one normally reaches
 // them in seconds. The limit keeps a node that fails at that moment from blocking renewals.
 const rivalTime = 2 * time.Minute
 
-// rival returns the record of a node that has just replaced the same certificate by another one. If both went on, the key would have
+// rival returns the record of a node that has just replaced the same certificate by another one. If both continued, the key would have
 // two certificates on every node, and Java might choose the wrong one.
 func (list CertificateRecords) rival(r CertificateRecord) (rival CertificateRecord, found bool) {
 	if r.As != KeptEarlier {

@@ -7,29 +7,28 @@ import (
 	"time"
 )
 
-// Programs retire keys themselves. Where the policy of a slot says so, a key that a program has deleted from the token of one
-// node is destroyed on the others after a delay, unless somebody keeps it. The same holds for its certificates.
+// Applications delete keys themselves. If a slot's policy says so, a key that a program has deleted from the token of one
+// node is destroyed on the others after a delay, unless a user keeps it. The same holds for its certificates.
 //
-// The node where it was deleted has to prove that (node/inventory/marks.go), and says again after the delay that the key is gone. So
-// nothing follows from a token that was exchanged, restored or cannot be read, or from a node that is offline then (keys_deletions_postponed.go).
+// The node where it was deleted has to prove that (node/inventory/marks.go), and confirm it after the delay. So nothing is deleted
+// because a token was exchanged, restored or cannot be read, or because its node is offline then (keys_deletions_postponed.go).
 
 const (
 	minDeletions = 5                 // seconds
 	maxDeletions = 90 * 24 * 60 * 60 // seconds
 
-	// A token that loses more than lossFew keys within lossTime, and more than it has left, is damaged rather than tidied up. So is one
-	// that loses the last of several.
+	// A token counts as damaged if it loses more than lossFew keys within lossTime and more than it has left, or the last of several.
 	lossFew  = 3
 	lossTime = 10 * time.Minute
 
-	// maxFollowed bounds the finished orders that are remembered of deletions which were followed: programs retire keys for ever.
+	// maxFollowed limits the finished orders that are kept for followed deletions, because programs never stop deleting keys.
 	maxFollowed = 200
 
 	actDeleted   = "key.deleted" // by another program
 	actPostponed = "key.postponed"
 )
 
-// DeletionWords say what becomes of a key that a program deletes on one node.
+// DeletionWords describes what happens to a key that a program deletes on one node.
 func (p SyncPolicy) DeletionWords() string {
 	if p.Deletions == 0 {
 		return "deletions stay on their node"
@@ -37,10 +36,10 @@ func (p SyncPolicy) DeletionWords() string {
 	return "deletions follow after " + delayWords(p.Deletions)
 }
 
-// Delay is how long a deletion waits before others follow it.
+// Delay returns how long a deletion waits before other nodes follow it.
 func (p SyncPolicy) Delay() time.Duration { return time.Duration(p.Deletions) * time.Second }
 
-// delayWords are a number of seconds in the largest unit that fits.
+// delayWords formats seconds in the largest unit that fits.
 func delayWords(seconds int) string {
 	for _, u := range []struct {
 		name string
@@ -53,8 +52,7 @@ func delayWords(seconds int) string {
 	return plural(seconds, "second")
 }
 
-// checkDeletions refuses a delay that is too short or too long, or where keys do not travel automatically: nobody would
-// bring back what was kept.
+// checkDeletions refuses a delay that is out of range, or set without automatic copying: a kept key would not be copied back.
 func checkDeletions(p SyncPolicy) error {
 	switch {
 	case p.Deletions == 0:
@@ -72,7 +70,7 @@ func (s Slot) followsDeletion(node string, h Held) bool {
 	return s.Sync.Deletions > 0 && s.Takes(node) && s.Sync.Moves(h)
 }
 
-// deleted notes which of the keys that a report removes were deleted by another program, and which lost all certificates to one.
+// deleted records which keys in a report another program has deleted, and from which it has deleted all certificates.
 func (s *State) deleted(c *ReportKeys, held *Inventory, m Meta) {
 	slot := s.Slots[c.Slot]
 	due := m.Time.Add(slot.Sync.Delay())
@@ -126,7 +124,7 @@ func (s *State) isLoss(slot, node string, held *Inventory, now time.Time) bool {
 	return n > lossFew && n > len(held.Keys) || n > 1 && len(held.Keys) == 0
 }
 
-// stay ends what would follow from the deletion of a key on a node.
+// stay cancels the pending deletion of a key on the other nodes.
 func (i *Inventory) stay(fp string) {
 	if g, gone := i.Gone[fp]; gone && !g.Due.IsZero() {
 		g.Due, g.Loss, g.Postponed = time.Time{}, false, false
@@ -141,7 +139,7 @@ func (i *Inventory) stay(fp string) {
 	}
 }
 
-// reconsiderDeletions ends what the policy of a slot does not ask for any more.
+// reconsiderDeletions cancels the pending deletions that the slot's policy no longer calls for.
 func (s *State) reconsiderDeletions(label string) {
 	slot := s.Slots[label]
 	for _, node := range sorted(s.Keys[label]) {
@@ -165,12 +163,12 @@ func (s *State) reconsiderDeletions(label string) {
 	}
 }
 
-// appears is about a key that a node has not had before. One that a program has put there again was not meant to be gone: what
-// would follow from its deletion elsewhere ends. One that a package brings was on its way before.
+// appears handles a key that is new on a node. If a program has created it again, its pending deletion on other nodes is
+// canceled. A key from a package cancels nothing, because it was sent before the deletion.
 func (s *State) appears(slot, fp string, m Meta) {
 	d, ordered := s.Destruction(slot, fp)
 	followed := ordered && d.DeletedOn != ""
-	if s.Slots[slot].Sync.Deletions == 0 && !followed { // as usual, for each of many keys
+	if s.Slots[slot].Sync.Deletions == 0 && !followed { // fast path: this is called for every key
 		return
 	}
 	if n, asked := d.Nodes[m.Node]; followed && asked && n.Time.IsZero() {
@@ -197,12 +195,12 @@ func (s *State) appears(slot, fp string, m Meta) {
 	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done, Detail: "key " + fp + " was created again on node/" + m.Node + ", so its deletion is not followed"})
 }
 
-// FollowDeletion is the word of a node that a key which a program has deleted there is still gone after the delay. With it, the
-// others destroy their copies. Since protocol 4 the same goes for deleted certificates.
+// FollowDeletion is a node's confirmation that a key which a program has deleted there is still gone after the delay. The
+// other nodes then destroy their copies. Since protocol 4 the same applies to deleted certificates.
 type FollowDeletion struct {
 	Slot    string `json:"slot"`
 	Key     string `json:"key"`               // fingerprint
-	Problem string `json:"problem,omitempty"` // why that is not certain any more: then the key stays on the others
+	Problem string `json:"problem,omitempty"` // why that is no longer certain; the key then stays on the other nodes
 
 	Missed string `json:"missed,omitempty" since:"4"` // the node where it was deleted could not confirm that in time: see keys_deletions_postponed.go
 }
@@ -283,8 +281,7 @@ func (s *State) forgetFollowed() {
 	}
 }
 
-// KeepKeys keeps keys on all other nodes that a program has deleted on one, and lets them come back there where that takes
-// nobody's approval.
+// KeepKeys keeps keys on all other nodes that a program has deleted on one, and copies them back if that needs no approval.
 type KeepKeys struct {
 	Slot string   `json:"slot"`
 	Keys []string `json:"keys"` // fingerprints
@@ -299,7 +296,7 @@ func (c *KeepKeys) describe() (string, string) {
 
 func (c *KeepKeys) validate() error { return check(checkLabel(c.Slot), checkPrints(c.Keys)) }
 
-// allowed keeps nodes from deciding it.
+// allowed refuses nodes: only users decide this.
 func (c *KeepKeys) allowed(_ *State, m Meta) error {
 	if m.Actor.Kind == ByNode {
 		return refuse("keep-by-node")
@@ -322,7 +319,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 			}
 			kept = true
 			inv.stay(fp)
-			if bare { // the certificates beside it elsewhere come back
+			if bare { // its certificates are copied back from other nodes
 				h := inv.Keys[fp]
 				h.undelete(m.Time)
 				inv.Keys = with(inv.Keys, fp, h)
@@ -340,7 +337,7 @@ func (c *KeepKeys) apply(s *State, m Meta) error {
 	return nil
 }
 
-// ConfirmDeletions has the others follow at once, also where a token has lost most of its keys.
+// ConfirmDeletions makes the other nodes follow immediately, even if a token has lost most of its keys.
 type ConfirmDeletions struct {
 	Slot string   `json:"slot"`
 	Keys []string `json:"keys"` // fingerprints
@@ -355,7 +352,7 @@ func (c *ConfirmDeletions) describe() (string, string) {
 
 func (c *ConfirmDeletions) validate() error { return check(checkLabel(c.Slot), checkPrints(c.Keys)) }
 
-// allowed keeps nodes from deciding it.
+// allowed refuses nodes: only users decide this.
 func (c *ConfirmDeletions) allowed(_ *State, m Meta) error {
 	if m.Actor.Kind == ByNode {
 		return refuse("deletion-by-node")

@@ -11,7 +11,7 @@ import (
 // protocolPostponed is the first protocol in which deletions are postponed, and deleted certificates wait for confirmation.
 const protocolPostponed = 4
 
-// unconfirmed is the time in Inventory.Bared until the deletion is confirmed, so that no node follows by its clock alone.
+// unconfirmed is the value in Inventory.Bared until the deletion is confirmed, so that no node follows by its clock alone.
 var unconfirmed = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // A Pending is a deletion that the other nodes have not been told to follow yet.
@@ -36,7 +36,7 @@ func (i Inventory) Unconfirmed() map[string]time.Time {
 	return due
 }
 
-// bare notes that a program has deleted all certificates of a key.
+// bare records that a program has deleted all certificates of a key.
 func (i *Inventory) bare(fp string, due time.Time, protocol int) {
 	if protocol >= protocolPostponed {
 		i.Baring, due = with(i.Baring, fp, Pending{Due: due}), unconfirmed
@@ -44,7 +44,7 @@ func (i *Inventory) bare(fp string, due time.Time, protocol int) {
 	i.Bared = with(i.Bared, fp, due)
 }
 
-// confirmBare has the other nodes delete the certificates of a key from now on.
+// confirmBare makes the other nodes delete the certificates of a key from now on.
 func (i *Inventory) confirmBare(fp string, now time.Time) {
 	i.endBaring(fp)
 	i.Bared = with(i.Bared, fp, now)
@@ -59,7 +59,7 @@ func (i *Inventory) endBaring(fp string) {
 	}
 }
 
-// postpone leaves a deletion to people. Any node may report that, because it only keeps things.
+// postpone leaves the decision on a deletion to users. Any node may report that, because it deletes nothing.
 func (c *FollowDeletion) postpone(s *State, m Meta) error {
 	inv := s.Keys[c.Slot][c.Missed]
 	due, pending := inv.Unconfirmed()[c.Key]
@@ -82,7 +82,7 @@ func (c *FollowDeletion) postpone(s *State, m Meta) error {
 	return nil
 }
 
-// followBare is the node's confirmation that the certificates of a key are still gone.
+// followBare applies the node's confirmation that the certificates of a key are still gone.
 func (c *FollowDeletion) followBare(s *State, m Meta) error {
 	inv := s.Keys[c.Slot][m.Node]
 	switch p := inv.Baring[c.Key]; {

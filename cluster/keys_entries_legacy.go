@@ -5,8 +5,8 @@ import "time"
 // In protocol 3, one digest and one time cover the names, the public key object and the certificates of a key, and the last change
 // counts. Protocol 4 gives each its own version (keys_entries.go).
 
-// stored notes when a report changed how a key is stored. A node that has followed another one says since when it is so there;
-// one that only begins to tell has changed nothing.
+// stored records when a report changed a key's entry. A node that has followed another one reports the time of the original
+// change. A node that reports the digest for the first time has changed nothing.
 func (s *State) stored(slot string, h *Held, old Held, at time.Time) {
 	switch {
 	case h.Stored == old.Stored && h.StoredSince.IsZero():
@@ -30,13 +30,12 @@ func (s *State) inherit(slot string, h *Held) {
 	}
 }
 
-// Behind reports whether another node's copy of the key has what is to come here: certificates, or names and other things
-// that were changed there later than here.
+// Behind reports whether another node's copy of the key has certificates or later changes that this copy lacks.
 func (h Held) Behind(other Held) bool {
 	return h.LacksCerts(other) || h.Stored != other.Stored && h.Stored != "" && other.Stored != "" && other.StoredSince.After(h.StoredSince)
 }
 
-// Touched is when something that is stored with the key was last changed.
+// Touched returns when anything that is stored with the key was last changed.
 func (h Held) Touched() time.Time {
 	if h.StoredSince.After(h.CertsSince) {
 		return h.StoredSince
@@ -44,7 +43,7 @@ func (h Held) Touched() time.Time {
 	return h.CertsSince
 }
 
-// protocolStored is the first protocol in which names follow from node to node.
+// protocolStored is the first protocol in which the names of keys are synchronized.
 const protocolStored = 3
 
 // LastReport returns the time of the last report on a slot, for Package.Listed. It is zero in earlier protocols.

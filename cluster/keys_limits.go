@@ -12,12 +12,11 @@ import (
 	"unicode"
 )
 
-// PKCS#11 bounds neither the names of keys nor how many there are, and the cluster has to. So whatever is on a token is
-// made to fit here, each key by itself: one that is odd must not keep the others from being listed.
+// PKCS#11 limits neither the names of keys nor their number, but the cluster must. Each key is fitted to the limits
+// separately, so that one unusual key does not keep the others from being listed.
 
-// Report is what the cluster does not know yet of the keys that a node has found in a slot, in commands of a size that it
-// takes. gone are the keys that it knows and that are there no more. Keys beyond the most that can be listed are counted
-// in unlisted; those that are listed stay so.
+// Report returns the differences between the keys found in a slot and the State, as commands within the size limit. gone names
+// listed keys that no longer exist. New keys beyond the limit are counted in unlisted; keys that are listed stay listed.
 func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, loose int) (list []*ReportKeys, unlisted int) {
 	known := s.Keys[slot][node]
 	loose = min(loose, maxLoose)
@@ -55,7 +54,7 @@ func (s *State) Report(slot, node string, found iter.Seq[Held], gone []string, l
 	return list, unlisted
 }
 
-// batch is how many of some keys go into one report.
+// batch returns how many of the keys fit into one report.
 func batch(put []Held) int {
 	size := 0
 	for n, h := range put[:min(len(put), maxReport/2)] {
@@ -70,13 +69,12 @@ func batch(put []Held) int {
 // ObstacleCertificates is the code of a Held.Obstacle: more certificates have the ID of the key than can be listed.
 const ObstacleCertificates = "certificates"
 
-// fit makes what a token says of a key fit into the cluster. Where people can do something about what does not, that is
-// the key's obstacle.
+// fit shortens the attributes of a key to the cluster's limits. An excess that users can fix becomes the key's obstacle.
 func (s *State) fit(h *Held) {
 	s.Spare(h)
 	if n := h.Certificates; n > maxBeside {
 		h.Certificates = maxBeside
-		if h.Extractable || h.Obstacle == "" { // else it could not travel with fewer either
+		if h.Extractable || h.Obstacle == "" { // otherwise it could not be copied with fewer either
 			h.Obstacle = fmt.Sprintf("%s: %d", ObstacleCertificates, n)
 			if s.Protocol() < protocolReasons {
 				h.Obstacle = fmt.Sprintf("%d certificates have its ID, and at most %d can be listed: remove those that nobody needs", n, maxBeside)
@@ -90,12 +88,12 @@ func (s *State) fit(h *Held) {
 	h.Type = cut(cmp.Or(h.Type, "unknown"), maxKeyType, checkLine)
 	h.Obstacle = clipTo(strings.ToValidUTF8(h.Obstacle, "?"), maxText-len("..."))
 	if checkText("attributes", h.Traits, maxTraits) != nil {
-		h.Traits = "" // as of a node that does not tell them
+		h.Traits = "" // as if the node reported none
 	}
 }
 
-// cut is a text as the cluster lists it: the text itself if it is valid, and otherwise its beginning with a digest of the
-// whole. No two texts become the same by that, because one that looks as if it was cut is cut as well.
+// cut returns s if it is valid, and otherwise its beginning with a digest of the whole. Different texts stay different,
+// because a text that looks shortened is shortened too.
 func cut(s string, limit int, valid func(what, s string, limit int) error) string {
 	if valid("", s, limit) == nil && !cutPattern.MatchString(s) {
 		return s
@@ -111,7 +109,7 @@ func cut(s string, limit int, valid func(what, s string, limit int) error) strin
 	return strings.TrimSpace(begin) + mark
 }
 
-// checkID wants a CKA_ID in hexadecimal, which may have been cut.
+// checkID requires a CKA_ID in hexadecimal, which may have been shortened.
 func checkID(what, s string, limit int) error {
 	return check(checkMatch(what, s, idPattern, "hexadecimal digits in lower case are needed"), checkBlob(what, s, limit))
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Keys that come into a slot on a token, from a backup or from escrow may be known in other slots, current or removed: their origins.
-// A slot that has nothing of its own takes over the guards of the origin. What is still wider than there needs approval.
+// A slot without guards or keys of its own inherits the guards of the origin. Access that is still wider than there needs approval.
 
 // Origins returns the IDs of the other slots that have or had some of the keys on a token, in order. Keys that the slot with the label
 // knows are already under its guards, and do not count. For those that a removed slot with the label knows, only that one counts.
@@ -30,7 +30,7 @@ func (s *State) Origins(label string, prints []string) []string {
 	return slices.Sorted(slices.Values(append(s.knowing(namesakes, prints), s.knowing(others, s.unknownTo(prints, namesakes...))...)))
 }
 
-// unknownTo returns the keys that none of some slots knows.
+// unknownTo returns the keys that none of the slots knows.
 func (s *State) unknownTo(prints []string, slots ...Slot) []string {
 	return slices.DeleteFunc(slices.Clone(prints), func(fp string) bool {
 		return slices.ContainsFunc(slots, func(slot Slot) bool { return s.knows(slot, fp) })
@@ -58,13 +58,12 @@ func (s *State) allSlots() []Slot {
 	return all
 }
 
-// current reports whether a slot is not a removed one.
 func (s *State) current(slot Slot) bool {
 	now, there := s.Slots[slot.Label]
 	return there && now.Created.Equal(slot.Created)
 }
 
-// withIDs returns the slots with some IDs, as far as they are still known.
+// withIDs returns the slots with the given IDs that are still known.
 func (s *State) withIDs(ids []string) []Slot {
 	if len(ids) == 0 {
 		return nil
@@ -118,7 +117,7 @@ func (c *BeginAct) origins(s *State) []string {
 	return slices.Compact(slices.Sorted(slices.Values(ids)))
 }
 
-// token finds the token that left last among those with a module and serial number.
+// token returns the most recently removed token with a module and serial number.
 func (f Former) token(module, serial string) (FormerToken, bool) {
 	for _, t := range slices.Backward(f.Tokens) {
 		if serial != "" && t.Serial == serial && t.Module == module {
@@ -128,7 +127,7 @@ func (f Former) token(module, serial string) (FormerToken, bool) {
 	return FormerToken{}, false
 }
 
-// labels returns the labels of some slots, each once.
+// labels returns the labels of slots, without duplicates.
 func labels(slots []Slot) (list []string) {
 	for _, slot := range slots {
 		list = append(list, slot.Label)
@@ -136,7 +135,7 @@ func labels(slots []Slot) (list []string) {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// mayBring refuses an act that takes keys out of a slot in which its actor may not work, or brings guards along that refuse the act.
+// mayBring refuses an act that takes keys from a slot in which its actor may not work, or whose inherited guards would refuse it.
 func (s *State) mayBring(c *BeginAct, m Meta) error {
 	origins := s.withIDs(c.origins(s))
 	for _, origin := range origins {
@@ -194,7 +193,7 @@ func (s *State) newSlot(label string, origins []Slot, m Meta) Slot {
 	return slot
 }
 
-// welcome gives a token that is new to a slot what is remembered of it. created is the act that has brought it there, if that still runs.
+// welcome applies what is remembered about a token that is new to a slot. created is the act that adds it, if that is still running.
 func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 	*slot = s.inheriting(*slot, origins)
 	for _, origin := range origins {
@@ -212,7 +211,7 @@ func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 	}
 }
 
-// initialized notes that a token is a new one. If its device had a token before, it keeps the level, but must not pass for that one.
+// initialized records that a token is new. If its device had a token before, it keeps the level, but must not be mistaken for that one.
 func (s *State) initialized(slot *Slot, seat *Seat) {
 	before := func(t FormerToken) bool {
 		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
@@ -230,7 +229,7 @@ func (s *State) initialized(slot *Slot, seat *Seat) {
 	}
 }
 
-// anonymous returns f without the serial numbers of some tokens. Their grants then cover those of no other token.
+// anonymous returns f without the serial numbers of the matching tokens. Their grants then cover those of no other token.
 func (f Former) anonymous(which func(FormerToken) bool) Former {
 	f.Tokens = slices.Clone(f.Tokens)
 	for i, t := range f.Tokens {
@@ -241,8 +240,7 @@ func (f Former) anonymous(which func(FormerToken) bool) Former {
 	return f
 }
 
-// arriving returns what is wider for keys in a slot than in one of their origins. They come on or to the token seat. key is set if it
-// is a single one.
+// arriving returns the access to keys that is wider in slot than in origin. They arrive on or for seat. key is set for a single key.
 func (s *State) arriving(origin, slot Slot, seat Seat, key *keyFacts) []access.Change {
 	g := s.grounds()
 	g.removed = !s.current(origin) && origin.ID() != slot.ID()
@@ -262,7 +260,7 @@ func levelLimit(label string, seat Seat, level int) access.Grant {
 	return access.Grant{Way: access.Level, Name: strconv.Itoa(level), Slot: label, Node: seat.Node, Token: seat.Serial}
 }
 
-// highestLevel is the highest security level of the tokens that a slot has or had.
+// highestLevel returns the highest security level of the tokens that a slot has or had.
 func (s Slot) highestLevel() (high int) {
 	for _, seat := range s.Seats {
 		high = max(high, seat.Level)
@@ -276,7 +274,7 @@ func (s Slot) highestLevel() (high int) {
 	return high
 }
 
-// originUse is the purpose that a key had in a slot before its token left, or in the origins of the slot's tokens.
+// originUse returns the purpose that a key had in a slot before its token left, or in the origins of the slot's tokens.
 func (s *State) originUse(label, fp string) string {
 	slot := s.Slots[label]
 	use, seen := slot.Former.Keys[fp].Use, map[List[string]]bool{{}: true}
@@ -291,7 +289,7 @@ func (s *State) originUse(label, fp string) string {
 	return use
 }
 
-// useIn is the purpose of a key in a current or removed slot, as Held.Use has it.
+// useIn returns the purpose of a key in a current or removed slot, in the form of Held.Use.
 func (s *State) useIn(slot Slot, fp string) string {
 	use := slot.Former.Keys[fp].Use
 	if s.current(slot) {
@@ -303,7 +301,7 @@ func (s *State) useIn(slot Slot, fp string) string {
 	return use
 }
 
-// checkOrigins checks the shape of some IDs of slots.
+// checkOrigins checks the format of slot IDs.
 func checkOrigins(ids List[string]) error {
 	for _, id := range ids.Items() {
 		if err := checkLine("ID of a slot", id, maxText); err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A key that cannot prove which one it is gets its fingerprint from its names, or from a public key with its ID. Another token
+// A key whose identity cannot be verified gets its fingerprint from its names, or from a public key with its ID. Another token
 // may have a different key with that fingerprint, so such a match never counts as a copy.
 
 // DoubtTrait is the letter in Held.Traits that has the key's hsm.DoubtCode.
@@ -34,7 +34,7 @@ func (h Held) Identified() bool {
 	if code, told := h.Doubt(); told {
 		return code == 0
 	}
-	if h.Obstacle == "" { // a key that goes by its names always has one
+	if h.Obstacle == "" { // a key that only its names identify always has one
 		return h.Fingerprint != ""
 	}
 	kind, _, _ := strings.Cut(h.Type, " ")

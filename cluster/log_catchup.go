@@ -27,17 +27,16 @@ func (c *Cluster) CatchUp(ctx context.Context) bool {
 	return committed > 0
 }
 
-// A commitQuery lets concurrent callers share one question to the leader, so that a burst of
-// requests needs one connection.
+// A commitQuery lets concurrent callers share one query to the leader, so that a burst of requests needs one connection.
 type commitQuery struct {
-	begun atomic.Uint64 // number of the latest question
-	turn  chan struct{} // held while asking, and guards the fields below
+	begun atomic.Uint64 // number of the latest query
+	turn  chan struct{} // held during a query, and guards the fields below
 
-	answered  uint64 // number of the question that committed answers
+	answered  uint64 // number of the query that returned committed
 	committed uint64
 }
 
-// sharedCommitted returns the answer to a question that was asked after the call began. An earlier
+// sharedCommitted returns the result of a query that was sent after the call began. An earlier
 // one could miss a change that the caller has just made elsewhere.
 func (c *Cluster) sharedCommitted(ctx context.Context, p *part) uint64 {
 	q := &c.commitQuery
@@ -72,7 +71,7 @@ func (c *Cluster) leaderCommitted(ctx context.Context, p *part) uint64 {
 	}
 }
 
-// pause reports whether d has passed before ctx or the cluster has ended.
+// pause waits for d, and reports whether it passed before ctx or the cluster ended.
 func (c *Cluster) pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

@@ -17,21 +17,20 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// The leader writes down which node a command came from, and one that was taken over could name any. So only a node
-// itself can make the ids of its requests, and each node looks at what the log has in its name.
+// The leader records which node sent a command, and a compromised leader could name any. So only a node itself can
+// create its request IDs, and each node checks the log entries that carry its name.
 
-// Forged is a command in the name of this node that this node did not send, or a copy of the State that changes what its trail
-// does not tell of.
+// Forged is a command in this node's name that it did not send, or a snapshot with changes that its audit log does not explain.
 type Forged struct {
 	Index uint64 // of the log entry
 	Time  time.Time
 	Kind  string
 	Actor Actor
 
-	Changed []string // by a copy, as the trail names objects; nil for a command
+	Changed []string // the objects that a snapshot changed, as the audit log names them; nil for a command
 }
 
-// sender makes the ids of this node's requests, and knows them again.
+// A sender creates the IDs of this node's requests, and recognizes them in the log.
 type sender struct {
 	mu     sync.Mutex
 	key    []byte
@@ -39,7 +38,7 @@ type sender struct {
 	last   uint64 // number of the newest request
 	newest uint64 // highest number in the log
 	seen   map[uint64]bool
-	many   int  // with so many in seen, the old ones are forgotten
+	many   int  // size of seen at which old numbers are dropped
 	own    bool // the log has a request with the key since the node was admitted
 	forged []Forged
 	copies []Forged // see copied
@@ -49,14 +48,14 @@ const (
 	senderKeySize = 32
 	senderMACSize = 16
 
-	// senderWindow is how far behind the newest request an older one may come, in the time that the numbers count. It is
-	// much longer than a request may wait, and bounds what is remembered.
+	// senderWindow limits how far a request may lag behind the newest; request numbers are times. It is much longer than
+	// a request may wait, and bounds the size of seen.
 	senderWindow = uint64(time.Minute)
 
 	// protocolSenders is the first protocol whose commands all later programs encode to the same bytes.
 	protocolSenders = 3
 
-	// maxForged bounds what is remembered of false commands. The first ones say enough.
+	// maxForged limits the forged commands that are kept. The first ones are evidence enough.
 	maxForged = 100
 )
 
@@ -65,7 +64,7 @@ var (
 	senderEncoding = base32.HexEncoding.WithPadding(base32.NoPadding)
 )
 
-// load reads the key of this node, or makes it.
+// load reads the key of this node, or creates it.
 func (s *sender) load(store raft.StableStore) (err error) {
 	s.seen = map[uint64]bool{}
 	s.key, err = store.Get(senderKey)
@@ -80,7 +79,7 @@ func (s *sender) load(store raft.StableStore) (err error) {
 	return store.Set(senderKey, s.key)
 }
 
-// sign gives a request its id. The command is encoded as the leader will write it, since the id covers that.
+// sign sets the ID of a request. The command is encoded as the leader will write it, since the ID covers that.
 func (s *sender) sign(r *Request) error {
 	cmd, err := decodeCommand(r.Kind, r.Data)
 	if err != nil {
@@ -97,17 +96,17 @@ func (s *sender) sign(r *Request) error {
 	return nil
 }
 
-// id is the number of a request and a MAC over it and all that the request says.
+// id returns the number of a request, with a MAC over the number and the request's content.
 func (s *sender) id(number uint64, kind string, actor Actor, data []byte) string {
 	sum := sha256.Sum256(data)
-	said, _ := json.Marshal([]any{number, kind, actor, sum[:]}) // of such types it cannot fail
+	said, _ := json.Marshal([]any{number, kind, actor, sum[:]}) // these types always marshal
 	mac := hmac.New(sha256.New, s.key)
 	mac.Write(said)
 	b := binary.BigEndian.AppendUint64(nil, number)
 	return strings.ToLower(senderEncoding.EncodeToString(append(b, mac.Sum(nil)[:senderMACSize]...)))
 }
 
-// sent reports whether this node made the request of an entry, and its number.
+// sent returns the request number of an entry, and whether this node sent it.
 func (s *sender) sent(e *entry) (number uint64, ok bool) {
 	b, err := senderEncoding.DecodeString(strings.ToUpper(e.Meta.Request))
 	if err != nil || len(b) != 8+senderMACSize {
@@ -123,7 +122,7 @@ func (s *sender) look(state *State, index uint64, e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a, ok := e.command.(*AdmitNode); ok && a.Node.Name == s.node && state.Nodes[s.node].Name == "" {
-		s.own, s.forged = false, nil // what came before was in the name of another node that was called the same
+		s.own, s.forged = false, nil // earlier entries were from another node with the same name
 	}
 	number, sent := s.sent(e)
 	if sent && !s.seen[number] && number+senderWindow > s.newest {
@@ -134,7 +133,7 @@ func (s *sender) look(state *State, index uint64, e *entry) {
 	if e.Meta.Node != s.node || s.node == "" || state.Protocol() < protocolSenders || len(s.forged) >= maxForged {
 		return
 	}
-	if e.Meta.Request == "" && state.Nodes[s.node].Status != Connected { // a new node does not know yet whether the others take ids
+	if e.Meta.Request == "" && state.Nodes[s.node].Status != Connected { // a new node does not know yet whether the others accept IDs
 		return
 	}
 	s.forged = append(s.forged, Forged{Index: index, Time: e.Meta.Time, Kind: e.Kind, Actor: e.Meta.Actor})
@@ -153,15 +152,15 @@ func (s *sender) remember(number uint64) {
 	s.many = max(1000, 2*len(s.seen))
 }
 
-// begin has the sender look at the log from now on in the name of a node. What was there before was looked at.
+// begin sets the node whose entries are checked from now on. Earlier entries count as checked.
 func (s *sender) begin(node string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.node = node
 }
 
-// Forged returns what a leader has made up, and forgets it. A node that has just been admitted again under its name learns
-// first what was done under it before.
+// Forged returns and clears the forgeries that were detected. A node that has just been admitted again under its name first
+// sees the entries from its earlier membership.
 func (c *Cluster) Forged() []Forged {
 	s := &c.sender
 	s.mu.Lock()

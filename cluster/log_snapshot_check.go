@@ -10,10 +10,10 @@ import (
 	"github.com/keyferry/keyferry/internal/access"
 )
 
-// A node that was away gets a copy of the whole State from the leader, and has not seen how it came about. A leader that was
-// taken over could so change who decides, on every node. So each looks whether the trail in the copy tells of that.
+// A node that was offline gets a snapshot from the leader, without the commands that led to it. A compromised leader could
+// use that to change who has authority on every node. So each node checks that the snapshot's audit log explains such changes.
 
-// copied remembers what a copy of the State changes without an entry in its trail.
+// copied records the changes in a snapshot that have no entry in its audit log.
 func (s *sender) copied(old, copied *State) {
 	changed := unexplained(old, copied)
 	s.mu.Lock()
@@ -23,7 +23,7 @@ func (s *sender) copied(old, copied *State) {
 	}
 }
 
-// unexplained names what decides over others, differs between two States, and is in no entry of the later one's trail.
+// unexplained returns the security-relevant objects that differ between two States without an audit entry in the later one.
 func unexplained(old, now *State) (changed []string) {
 	if old.Cluster.ID == "" { // a node that has just joined
 		return nil
@@ -91,7 +91,7 @@ func grantedAs(c access.Change) string {
 	return ""
 }
 
-// power is what says who may log in to an account, and what that account may do.
+// power returns the fields that decide who may log in to an account, and what it may do.
 func power(a Account) any {
 	ways := map[string]bool{}
 	for _, p := range a.Passkeys {

@@ -11,7 +11,7 @@ import (
 // protocolNamesakes is the first protocol in which invitations, requests and shares end with their node.
 const protocolNamesakes = 4
 
-// disinherit ends what people have allowed for a node that is no longer a member.
+// disinherit revokes the consent that was given for a node that is no longer a member.
 func (s *State) disinherit(n Node, m Meta) {
 	if s.Protocol() < protocolNamesakes {
 		return
@@ -35,13 +35,13 @@ func (s *State) disinherit(n Node, m Meta) {
 	}
 }
 
-// dropInvites makes some one-time codes worthless.
+// dropInvites invalidates the matching join codes.
 func (s *State) dropInvites(drop func(Invite) bool) {
 	s.Invites = maps.Clone(s.Invites)
 	maps.DeleteFunc(s.Invites, func(_ string, i Invite) bool { return drop(i) })
 }
 
-// namedNodes are the members that a command which can wait for approval is about. An invitation is for the next machine.
+// namedNodes returns the members that a command subject to approval refers to. An invitation is for the next machine.
 func namedNodes(cmd Command) []string {
 	switch c := cmd.(type) {
 	case *BeginAct:

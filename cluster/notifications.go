@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Notices is the ledger of notifications: which problems are open, and who has been told. Package internal/status/notify keeps it. It has
+// Notices is the ledger of notifications: which problems are open, and who was notified. Package internal/status/notify keeps it. It has
 // no texts and no addresses, since those can contain key labels and secrets. Nothing but notifications depends on it.
 type Notices struct {
 	Version    uint64            `json:"version"` // counts the changes
@@ -21,7 +21,7 @@ type Notice struct {
 	Node     string    `json:"node,omitempty"`
 	Subject  string    `json:"subject,omitempty"`
 	Severity string    `json:"severity"`          // the worst so far
-	Witness  string    `json:"witness,omitempty"` // the node that alone can see its end
+	Witness  string    `json:"witness,omitempty"` // the only node that can detect its end
 	Began    time.Time `json:"began"`
 	Raised   bool      `json:"raised,omitempty"` // it has lasted long enough to be reported
 	Told     []string  `json:"told,omitempty"`   // recipients that know of it, with this severity
@@ -31,18 +31,18 @@ type Notice struct {
 	Owed    []string  `json:"owed,omitempty"`    // recipients that do not know of the end yet
 }
 
-// Key tells the occurrences of a problem apart.
+// Key identifies one occurrence of a problem.
 func (n Notice) Key() string { return n.ID + "@" + strconv.FormatInt(n.Began.UnixMilli(), 10) }
 
-// A NoticeRecipient is a name from the configuration files of some nodes, and how deliveries to it have gone.
+// A NoticeRecipient is a name from the configuration files of some nodes, with the status of deliveries to it.
 type NoticeRecipient struct {
 	Name      string        `json:"name"`
 	Nodes     []string      `json:"nodes"`
-	Severity  string        `json:"severity"` // the least that it is told about
+	Severity  string        `json:"severity"` // the lowest that it is notified of
 	Approvals bool          `json:"approvals,omitempty"`
 	Repeat    time.Duration `json:"repeat,omitempty"`
 
-	Delivered time.Time `json:"delivered,omitzero"` // when it last accepted news
+	Delivered time.Time `json:"delivered,omitzero"` // when it last accepted notifications
 	By        string    `json:"by,omitempty"`       // the node that sent them
 	Failures  int       `json:"failures,omitempty"` // in a row
 	Next      time.Time `json:"next,omitzero"`      // attempt after a failure

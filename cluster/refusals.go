@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// A refusal is a reason for which apply refuses a command: which kind of failure it is, and how this program says it.
+// A refusal is a reason for which apply refuses a command, with its kind of error and its message.
 //
-// What is replicated of it since protocol 3 are its code and its values, and each reader words them. Before, it was the
-// sentence, so that none could be corrected without nodes coming to different audit trails.
+// Since protocol 3, only its code and values are replicated, and each reader formats them. Protocol 2 replicated the
+// sentence, so correcting one would have given nodes different audit logs.
 type refusal struct {
 	class Code
 	text  string
 }
 
-// refuse makes the Error for a code of refusals.
+// refuse returns the Error for a code in refusals.
 func refuse(reason string, values ...any) *Error {
 	e := &Error{Code: refusals[reason].class, Reason: reason, recorded: sentenceBefore(reason, values)}
 	for i, v := range values {
@@ -36,10 +36,10 @@ func refuse(reason string, values ...any) *Error {
 	return e
 }
 
-// valueEnd is between the values of a refusal.
+// valueEnd separates the values of a refusal.
 const valueEnd = "\t"
 
-// printable keeps a value apart from the next one, and on its line.
+// printable replaces characters that would end a value or a line.
 func printable(r rune) rune {
 	if r < ' ' || r == 0x7f {
 		return ' '
@@ -52,11 +52,11 @@ type phrase struct{ value, before string }
 
 func (p phrase) String() string { return p.before }
 
-// counted is a number that protocol 2 recorded with what is counted.
+// counted returns a number that protocol 2 recorded with its noun.
 func counted(n int, before string) phrase { return phrase{strconv.Itoa(n), before} }
 
-// Sentence says in words why something was refused: from the Reason and the Values of an Entry, an Approval or an Error. A
-// code of a later version is shown as it is, with its values.
+// Sentence returns the message for the Reason and Values of an Entry, an Approval or an Error. A code from a later
+// version is shown unchanged, with its values.
 func Sentence(reason, values string) string {
 	r, known := refusals[reason]
 	if !known {
@@ -71,7 +71,6 @@ func Sentence(reason, values string) string {
 
 var forms = regexp.MustCompile(`\{([^|}]*)\|([^}]*)\}`)
 
-// fill puts values into a sentence.
 func fill(text string, values []string) string {
 	if !strings.Contains(text, "%") {
 		return text
@@ -90,7 +89,7 @@ func fill(text string, values []string) string {
 	return fmt.Sprintf(text, args...)
 }
 
-// before is the sentence that protocol 2 records, to the last byte.
+// before returns the exact sentence that protocol 2 records.
 func (e *Error) before() string {
 	if e.Reason == "" {
 		return e.Message
@@ -110,7 +109,7 @@ func sentenceBefore(reason string, values []any) string {
 	return fill(text, words)
 }
 
-// refused is the audit entry of what was refused.
+// refused returns the audit entry for a refused command.
 func (s *State) refused(e Entry, why *Error) Entry {
 	e.Result = Refused
 	if s.Protocol() < protocolReasons || why.Reason == "" {
@@ -121,6 +120,6 @@ func (s *State) refused(e Entry, why *Error) Entry {
 	return e
 }
 
-// approvedInVain is the code of what was approved and then refused. Its values are the id of the request, and the code and
-// the values of the refusal.
+// approvedInVain is the code for a request that was approved and then refused. Its values are the ID of the request, and the
+// code and values of the refusal.
 const approvedInVain = "approved-in-vain"

@@ -1,7 +1,6 @@
 package cluster
 
-// recordedBefore are the sentences of protocol 2 that today's differ from. They are in its audit trails, and so in their
-// hashes: nothing here ever changes.
+// recordedBefore has the sentences of protocol 2 that differ from the current ones. Audit logs hash them, so they must never change.
 var recordedBefore = map[string]string{
 	"not-permitted":            "%s has no permission %s",
 	"account-disabled":         "the account %q is disabled",

@@ -1,13 +1,13 @@
 package cluster
 
-// refusals are all reasons for which apply refuses a command, by their codes. In a sentence, %s and %q are the values of the
-// refusal, in order or by number; of {one|more} the first is taken where the first value is 1. It does not begin with a name,
-// as pages begin it with a capital letter.
+// refusals has all reasons for which apply refuses a command, by code. In a sentence, %s and %q are the values of the refusal,
+// in order or by number. {one|more} selects the first form if the first value is 1. A sentence does not begin with a name,
+// because pages capitalize it.
 //
-// Sentences can be improved at any time. Where refusals_legacy.go does not have the code yet, the old sentence goes there, as long
-// as members of protocol 2 are to be followed. Codes, and the number and order of their values, stay: see refusals.go.
+// Sentences can be improved at any time. While members of protocol 2 are supported, first copy the old sentence to
+// refusals_legacy.go, unless that has the code. Codes, and the number and order of their values, are fixed: see refusals.go.
 var refusals = map[string]refusal{
-	// Who may do something.
+	// Permissions.
 	"no-permission":      {Denied, "there is no permission %q"},
 	"no-cluster":         {Denied, "there is no cluster yet: set up the first node"},
 	"not-a-member":       {Denied, "node %q is not a member of this cluster"},
@@ -22,7 +22,7 @@ var refusals = map[string]refusal{
 	"temporary-password": {Denied, "the account %q has a temporary password: log in and choose another one first"},
 	"not-own":            {Denied, "only %q can do this, after logging in"},
 
-	// Accounts and how people log in.
+	// Accounts and login.
 	"account-exists":         {Conflict, "there is already an account %q: choose another name"},
 	"no-account":             {NotFound, "there is no account %q"},
 	"accounts-full":          {Full, "there are %s accounts, which is the maximum: remove one first"},
@@ -102,7 +102,7 @@ var refusals = map[string]refusal{
 	"approver-needed":          {Conflict, "without %[4]q too few people could approve under the policy on %[2]q, which needs %[1]s by the role %[3]s: change that policy first, or give the role to another account"},
 	"no-such-policy":           {NotFound, "there is no policy on %q"},
 
-	// What somebody else has changed in the meantime.
+	// Concurrent changes.
 	"changed": {Changed, "the %s %q was changed by %s in the meantime, so nothing was done: check how it is now"},
 	"removed": {Changed, "the %s %q was removed by %s in the meantime, so nothing was done"},
 	"created": {Changed, "the %s %q was created by %s in the meantime, so nothing was done: check how it is now"},
@@ -120,7 +120,7 @@ var refusals = map[string]refusal{
 	"lease-taken-and-ended": {Expired, "the settings were taken over by %s on %s at %s, so nothing was changed: start again"},
 	"lease-none":            {Expired, "your time to change the settings has ended, so nothing was changed: start again"},
 
-	// Nodes, and how they come and go.
+	// Nodes and membership.
 	"no-node":                     {NotFound, "there is no node %q in this cluster"},
 	"code-unknown":                {Denied, "the one-time code is not known: check it, or create a new one"},
 	"code-used":                   {Denied, "another node has already used this one-time code: create a new one"},
@@ -241,7 +241,7 @@ var refusals = map[string]refusal{
 	"never-ready":           {Conflict, "%s {node|nodes} {takes|take} part in slot %q, so a key can never be on the %s that are required: lower that number, or let more nodes take part"},
 	"no-trust":              {NotFound, "node %q does not accept keys from node %q, so there is nothing to end"},
 
-	// Programs that have digests signed.
+	// Signing clients.
 	"signing-name":       {Conflict, "there is already a signing client %q: choose another name"},
 	"signing-credential": {Conflict, "the signing client %q already has this certificate or token: revoke it first, or use another certificate"},
 	"signing-past":       {Invalid, "%s is in the past: choose a later end"},

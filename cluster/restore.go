@@ -10,14 +10,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Restored is what the cluster remembers of the last time that it was restored from a backup.
+// Restored records the last restore of the cluster from a backup.
 type Restored struct {
 	Time   time.Time `json:"time"`
 	By     string    `json:"by"`
 	Backup string    `json:"backup"` // the ID of the backup
 	From   string    `json:"from"`   // node that created it
 	Made   time.Time `json:"made"`   // when the backup was created
-	Closed []string  `json:"closed"` // accounts that are closed since, until people open them
+	Closed []string  `json:"closed"` // accounts that the restore has disabled, until they are enabled again
 
 	Nodes    []string            `json:"nodes,omitempty" since:"4"`     // members of the lost cluster, in order; the restored node may have one of these names
 	Slots    map[string]LostSlot `json:"slots,omitempty" since:"4"`     // the slots of the lost cluster, by label
@@ -27,10 +27,10 @@ type Restored struct {
 	Finished  time.Time   `json:"finished,omitzero" since:"4"`   // when no item was open any more
 }
 
-// Restoring says how a cluster goes on from a backup, on one new node. It is no command: there is nobody yet who could agree.
+// Restoring holds the parameters for restoring a cluster on one new node. It is not a command, because no cluster exists yet.
 type Restoring struct {
 	Generation string // NewID
-	Node       Node   // that goes on; a member of before where it has the same identity key
+	Node       Node   // the restored node; a former member if it has the same identity key
 	Owner      []byte // owner certificate (POC), DER, where the one in the backup is lost; else nil
 	Vouch      []byte // of the recovery code, for Owner
 	Backup     string // its id
@@ -41,7 +41,7 @@ type Restoring struct {
 	Keys []FoundKey // for the checklist
 }
 
-// What the trail calls a restore, and the creation of a backup.
+// The names of a restore and of the creation of a backup in the audit log.
 const (
 	actRestored  = "cluster.restore"
 	backupCreate = "backup.create"
@@ -53,8 +53,8 @@ func ReadBackup(from io.Reader) (*State, error) { return decodeState(from) }
 // WriteBackup writes the State for a backup.
 func (s *State) WriteBackup(to io.Writer) error { return s.encode(to) }
 
-// Restore gives s to a node that belongs to no cluster, which goes on with it alone. It returns the State as it is then. It is
-// done with one rename, and can be repeated before the node has started.
+// Restore installs s on a node that belongs to no cluster, as its only member, and returns the resulting State. It takes
+// effect with one rename, and can be repeated until the node has started.
 func Restore(cfg Config, s *State, r Restoring, actor Actor) (*State, error) {
 	next, err := s.restored(r, Meta{Time: time.Now().UTC().Truncate(time.Millisecond), Node: r.Node.Name, Actor: actor})
 	if err != nil {
@@ -83,7 +83,7 @@ func Restore(cfg Config, s *State, r Restoring, actor Actor) (*State, error) {
 	return next, nil
 }
 
-// restored is the State with which the new node begins.
+// restored returns the initial State of the new node.
 func (s *State) restored(r Restoring, m Meta) (*State, error) {
 	if err := s.CheckRestorers(r.Open); err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (s *State) restored(r Restoring, m Meta) (*State, error) {
 	return &next, nil
 }
 
-// goOn leaves the other nodes behind, and drops what waited for them. What is known of destroyed keys and stolen nodes stays.
+// goOn drops the other nodes and all that waited for them. The records of destroyed keys and stolen nodes stay.
 func (s *State) goOn(r Restoring, m Meta) error {
 	if err := check(r.Node.validate(), checkToken("generation", r.Generation)); err != nil {
 		return err
@@ -141,7 +141,7 @@ func (s *State) goOn(r Restoring, m Meta) error {
 	for _, label := range sorted(slots) {
 		lost := slots[label]
 		slot, stays := s.Slots[label]
-		if !stays { // what people decided about it holds for the token that it gets
+		if !stays { // the slot's guards apply to its next token
 			slot = Slot{Label: label, Created: lost.Created, RotateEvery: lost.RotateEvery, RotateSince: lost.RotateSince, Sync: lost.Sync, Partition: lost.Partition}
 		}
 		slot.Former = lost.Former // the tokens that are lost now leave vacancies
@@ -155,14 +155,14 @@ func (s *State) goOn(r Restoring, m Meta) error {
 		}
 	}
 	s.Invites, s.Approvals, s.Lease = nil, nil, Lease{}
-	s.Notices = Notices{} // what was open or owed at the time of the backup has long been reported
+	s.Notices = Notices{} // notices from the time of the backup were delivered long ago
 	s.Cluster.Generation = r.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
 	s.Forced = s.Forced[max(0, len(s.Forced)-maxForced):]
 	return nil
 }
 
-// endActs ends the acts that were under way when node from created the backup. One of them is that of creating it.
+// endActs ends the acts that were running when node from created the backup, including the backup itself.
 func (s *State) endActs(from string, m Meta) {
 	for _, id := range sorted(s.Acts) {
 		act := s.Acts[id]
@@ -175,8 +175,8 @@ func (s *State) endActs(from string, m Meta) {
 	s.Acts = nil
 }
 
-// closeAccounts disables all accounts but those of people who have proved who they are, and returns which. Somebody who was removed
-// after the backup was created must not come back with it.
+// closeAccounts disables all accounts except those in open, whose owners have authenticated, and returns the disabled ones.
+// A user who was removed after the backup was created must not come back with it.
 func (s *State) closeAccounts(open []string) (closed []string) {
 	closed = []string{}
 	s.Accounts = maps.Clone(s.Accounts)

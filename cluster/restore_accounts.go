@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A restore disables the accounts of all who do not take part, and enabling an approver needs approval. So who has to take part is
-// found by playing the steps after a restore through the rules that will decide them.
+// A restore disables the accounts of all who do not take part, and enabling an approver needs approval. So the required
+// participants are found by simulating the steps after a restore with the rules that will decide them.
 
 // Restorers says who has to take part in a restore, so that it can be finished.
 type Restorers struct {
@@ -79,13 +79,13 @@ func (s *State) CheckRestorers(open []string) error {
 	return errorf(Denied, "more people have to restore together: add %s%s. Otherwise the restore could not be finished, since %s", strings.Join(r.Needed, ", "), instead, first)
 }
 
-// A restoreStep is something that people do after a restore.
+// A restoreStep is an action that users take after a restore.
 type restoreStep struct {
 	what string
 	cmd  Command
 }
 
-// blocked is a step that the people cannot take.
+// A blocked is a step that the participants cannot take.
 type blocked struct {
 	what   string
 	policy Policy // that they cannot satisfy
@@ -99,10 +99,10 @@ func (b blocked) String() string {
 	return fmt.Sprintf("%s needs %s by the role %s%s, besides the person who asks (policy on %s)", b.what, plural(b.policy.Needs, "approval"), b.policy.Role, how, b.policy.Act)
 }
 
-// rehearsalNode stands for the restored node, whatever it will be called.
+// rehearsalNode is the placeholder for the name of the restored node.
 const rehearsalNode = "restored"
 
-// unfinished lists the steps that stay impossible after a restore by some people, who enable every account that they can.
+// unfinished returns the steps that stay impossible after a restore by the accounts in open, who enable every account that they can.
 func (s *State) unfinished(open []string) (stuck []blocked) {
 	if len(s.Policies) == 0 {
 		return nil
@@ -143,7 +143,7 @@ func (s *State) unfinished(open []string) (stuck []blocked) {
 	return stuck
 }
 
-// restoreSteps are the steps after the accounts.
+// restoreSteps returns the steps that follow enabling the accounts.
 func (s *State) restoreSteps() []restoreStep {
 	steps := []restoreStep{{"inviting a node", &AddInvite{}}}
 	for _, label := range sorted(s.Slots) {
@@ -158,7 +158,7 @@ func (s *State) restoreSteps() []restoreStep {
 	return steps
 }
 
-// blocks reports whether a step lacks approvals whoever asks for it, even if everybody who can log in approves.
+// blocks reports whether a step lacks approvals for every possible requester, even if all who can log in approve.
 func (s *State) blocks(step restoreStep) (blocked, bool) {
 	askers := []Actor{{Kind: ByConsole, Name: "root"}} // has every right, and needs one approval more
 	var votes []Vote

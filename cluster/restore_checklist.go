@@ -53,7 +53,7 @@ func (s *State) Unfinished() bool {
 	return after != nil && len(after.Nodes) > 0 && after.Finished.IsZero()
 }
 
-// beginChecklist notes where the keys of the lost cluster are. The maps of s.Backup.After are not shared yet.
+// beginChecklist records where the keys of the lost cluster are. The maps of s.Backup.After are not shared yet.
 func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 	after := s.Backup.After
 	for label, slot := range after.Slots {
@@ -83,7 +83,7 @@ func (s *State) beginChecklist(lost *State, node string, found []FoundKey) {
 	}
 }
 
-// KeyRestored reports whether a node has listed a key on its token since the restore, or people have had it destroyed.
+// KeyRestored reports whether a node has listed a key on its token since the restore, or its destruction was ordered.
 func (s *State) KeyRestored(slot, fp string) bool {
 	for _, inv := range s.Keys[slot] {
 		if _, has := inv.Keys[fp]; has && !inv.Reported.IsZero() {

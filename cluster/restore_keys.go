@@ -1,7 +1,7 @@
 package cluster
 
-// returns lets the keys of a package from a backup come back. A key that was destroyed everywhere does so only where a person has
-// named it: then the order ends, or every node would destroy the key again.
+// returns admits the keys of a package from a backup. A key that was destroyed everywhere is admitted only if a user has
+// named it. Its destruction order then ends, or every node would destroy the key again.
 func (s *State) returns(p *Package, m Meta) error {
 	if len(p.Receivers) != 1 || p.Receivers[0] != m.Node || p.Auto {
 		return refuse("backup-elsewhere")

@@ -26,7 +26,7 @@ type LostKey struct {
 	Dismissed bool   `json:"dismissed,omitempty"` // the checklist does not wait for it
 }
 
-// remember keeps in s, which is being restored on one node, what the lost cluster had.
+// remember records the slots and keys of the lost cluster in s, which is being restored on one node.
 func (s *State) remember(lost *State, node string) {
 	after := s.Backup.After
 	after.Nodes = sorted(lost.Nodes)
@@ -89,8 +89,8 @@ func (s *State) lostSlot(label string) LostSlot {
 	return s.Backup.After.Slots[label]
 }
 
-// formerUse is the purpose of a key that no node knows: as the backup says from which it is being restored, or as the lost cluster
-// or a removed token had it. Empty: neither UseCA nor UseOCSP.
+// formerUse returns the purpose of a key that no node knows, from the backup that it is being restored from, the lost cluster
+// or a removed token. Empty means neither UseCA nor UseOCSP.
 func (s *State) formerUse(label, fp string) string {
 	use := stricterUse(s.lostSlot(label).Keys[fp].Use, s.originUse(label, fp))
 	for _, p := range s.Packages {
@@ -101,7 +101,7 @@ func (s *State) formerUse(label, fp string) string {
 	return use
 }
 
-// stricterUse chooses between two words on the purpose of a key: a CA on one of them is enough.
+// stricterUse combines two reported purposes of a key: it is a CA key if either says so.
 func stricterUse(a, b string) string {
 	if a == UseCA || b == "" {
 		return a
@@ -125,7 +125,7 @@ func (s *State) SuspendedClients() []string {
 	return slices.DeleteFunc(sorted(s.SigningClients), func(name string) bool { return !s.SigningClients[name].Suspended })
 }
 
-// encodeBackup writes what is known of backups. The keys of a lost cluster are too many for one record.
+// encodeBackup writes the snapshot records for s.Backup. The keys of a lost cluster are too many for one record.
 func (s *State) encodeBackup(w *recordWriter) {
 	if s.Backup.IsZero() {
 		return

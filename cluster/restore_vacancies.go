@@ -6,7 +6,7 @@ import (
 )
 
 // Modes and levels belong to tokens, and a restore loses tokens. Each leaves a vacancy in its slot. The token that fills it gets its
-// guards; other guards take what changing them takes.
+// guards; choosing other guards needs the same approvals as changing them.
 
 // A Vacancy is a token that a slot lost in a restore, until a new token takes its place.
 type Vacancy struct {
@@ -26,7 +26,7 @@ func (s Seat) vacancy() Vacancy {
 func (s Slot) vacated(gone func(node string) bool) Slot {
 	s.Vacant = slices.Clone(s.Vacant)
 	for _, name := range sorted(s.Seats) {
-		if seat := s.Seats[name]; gone(name) && !seat.Waits { // nobody has agreed to the guards of one that waits
+		if seat := s.Seats[name]; gone(name) && !seat.Waits { // the guards of a waiting token were never approved
 			s.Vacant = append(s.Vacant, seat.vacancy())
 		}
 	}
@@ -39,7 +39,7 @@ func (s Slot) vacated(gone func(node string) bool) Slot {
 	return s
 }
 
-// Guarded reports whether the token waited for people after a restart.
+// Guarded reports whether the token needed manual activation after a restart.
 func (v Vacancy) Guarded() bool { return v.strictness() > 0 }
 
 // strictness orders tokens by how many people it takes to open them.
@@ -82,7 +82,7 @@ func (s *Slot) fill(node string) {
 	s.Vacant = slices.Concat(s.Vacant[:at], s.Vacant[at+1:])
 }
 
-// succeed gives a new token what the lost one had: its level, if root has given the module the same name, and its custodians.
+// succeed passes the lost token's custodians to a new token, and its level if root has given the module the same name.
 func (s *State) succeed(slot *Slot, seat *Seat) {
 	v, vacant := slot.Vacancy(seat.Node)
 	if !vacant {
@@ -99,10 +99,10 @@ func (s *State) succeed(slot *Slot, seat *Seat) {
 	}
 }
 
-// modeChange are the acts that another mode amounts to.
+// modeChange returns the acts that a change of mode amounts to.
 func modeChange() []string { return []string{slotSetMode, slotChangeCode} }
 
-// departures are the acts that a token amounts to because it is not guarded like the one whose place it takes.
+// departures returns the acts that a token amounts to because its guards differ from those of the token it replaces.
 func (s Slot) departures(seat Seat) (acts []string) {
 	v, vacant := s.Vacancy(seat.Node)
 	if !vacant {
@@ -117,20 +117,20 @@ func (s Slot) departures(seat Seat) (acts []string) {
 	return acts
 }
 
-// changesMode reports whether a token that a node creates in a mode departs from the one whose place it takes. Manual mode is
-// the way to shared mode: such a token waits for its custodians.
+// changesMode reports whether a new token in a mode differs from the one it replaces. Manual mode is the step before
+// shared mode: such a token waits for its custodians.
 func (s Slot) changesMode(node, mode string) bool {
 	v, vacant := s.Vacancy(node)
 	return vacant && mode != v.Mode && (v.Mode != Shared || mode != Manual)
 }
 
-// awaitsCustodians reports whether a token is on its way to the shared mode of the one whose place it takes.
+// awaitsCustodians reports whether a token still has to enter the shared mode of the one it replaces.
 func (s Slot) awaitsCustodians(seat Seat) bool {
 	v, _ := s.Vacancy(seat.Node)
 	return v.Mode == Shared && seat.Mode == Manual
 }
 
-// mayCreate refuses another mode than the lost token had to those who do not decide about codes.
+// mayCreate refuses a mode other than that of the lost token, unless the actor may decide about codes.
 func (s *State) mayCreate(c *BeginAct, m Meta) error {
 	slot := s.Slots[c.Slot]
 	if !slot.changesMode(m.Node, c.Mode) || Authorize(s, m.Actor, m.Node, MayManageCodes, "") == nil {

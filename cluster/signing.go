@@ -48,7 +48,7 @@ type Signed struct {
 	Last  time.Time `json:"last"`
 }
 
-// Total is what all nodes have signed for the program.
+// Total returns the signatures of the client, summed over all nodes.
 func (c SigningClient) Total() (all Signed) {
 	for _, s := range c.Signed {
 		all.Count += s.Count
@@ -71,10 +71,9 @@ func (s *State) ClientWith(hash string) (SigningClient, bool) {
 
 const signingAdd = "signing.add"
 
-// AddSigningClient registers a program. Another credential is another client, so that the one before can go on until the program has
-// changed over.
+// AddSigningClient registers a program. Each credential is its own client, so the old one works until the program has switched.
 type AddSigningClient struct {
-	Client SigningClient `json:"client"` // of its Code, only the hash counts; what follows from its use is set here
+	Client SigningClient `json:"client"` // only the hash of its Code is used; apply sets the fields that record its use
 }
 
 func (c *AddSigningClient) slot() string { return c.Client.Slot }
@@ -113,7 +112,7 @@ func (c *AddSigningClient) validate() error {
 	return check(p.checkTerms(), checkHash("hash of the credential", p.Token+p.Certificate))
 }
 
-// checkTerms checks everything that people enter, except for the credential.
+// checkTerms checks all user input except the credential.
 func (c SigningClient) checkTerms() error {
 	if len(c.Keys) > maxClientKeys {
 		return errorf(Invalid, "%d keys are named; at most %d are allowed: leave the keys out to allow all", len(c.Keys), maxClientKeys)
@@ -169,7 +168,7 @@ func (c *AddSigningClient) apply(s *State, m Meta) error {
 	return nil
 }
 
-// mayLetSign refuses a program for keys that its slot is not for.
+// mayLetSign refuses a client for key purposes that its slot does not allow.
 func (s *State) mayLetSign(p SigningClient, actor Actor) error {
 	slot, err := s.slot(p.Slot)
 	if err != nil {
@@ -183,7 +182,7 @@ func (s *State) mayLetSign(p SigningClient, actor Actor) error {
 	return nil
 }
 
-// ResumeSigningClient lets a program sign again that a restore has suspended. It takes what adding the program takes.
+// ResumeSigningClient resumes a client that a restore has suspended. It needs the same approvals as adding the client.
 type ResumeSigningClient struct {
 	Name string `json:"name"`
 	Slot string `json:"slot"` // of the client: a role for it is enough
@@ -200,7 +199,7 @@ func (c *ResumeSigningClient) validate() error {
 	return check(checkName("name of the signing client", c.Name), checkLabel(c.Slot))
 }
 
-// allowed refuses before policies are asked, so that nobody approves in vain.
+// allowed runs before policies are checked, so that nobody approves a command that would be refused.
 func (c *ResumeSigningClient) allowed(s *State, m Meta) error {
 	p, ok := s.SigningClients[c.Name]
 	switch {
@@ -221,7 +220,7 @@ func (c *ResumeSigningClient) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// RevokeSigningClient ends what a program may sign.
+// RevokeSigningClient removes a signing client.
 type RevokeSigningClient struct {
 	Name string `json:"name"`
 	Slot string `json:"slot"` // of the client: a role for it is enough
@@ -242,7 +241,6 @@ func (c *RevokeSigningClient) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// forgetSigning drops programs.
 func (s *State) forgetSigning(which func(SigningClient) bool) {
 	for _, name := range sorted(s.SigningClients) {
 		if which(s.SigningClients[name]) {
@@ -254,7 +252,7 @@ func (s *State) forgetSigning(which func(SigningClient) bool) {
 	}
 }
 
-// ReportSigned is a node's summary of what it has signed for a program since the one before.
+// ReportSigned is a node's summary of its signatures for a client since its last report.
 type ReportSigned struct {
 	Client string      `json:"client"`
 	Since  time.Time   `json:"since"` // of the first
@@ -263,7 +261,7 @@ type ReportSigned struct {
 	Decrypted bool `json:"decrypted,omitempty" since:"4"` // it counts decryptions, not signatures
 }
 
-// SignedKey is how often a key has signed.
+// SignedKey counts the signatures of one key.
 type SignedKey struct {
 	Key   string `json:"key"`   // fingerprint; empty for several keys that are not listed
 	Label string `json:"label"` // as it was then
@@ -290,7 +288,7 @@ func (c *ReportSigned) validate() error {
 	return check(checkName("name of the signing client", c.Client), checkTime("the beginning", c.Since))
 }
 
-// apply records also what was signed for a program that was revoked meanwhile.
+// apply also records signatures for a client that was revoked in the meantime.
 func (c *ReportSigned) apply(s *State, m Meta) error {
 	object, _ := c.describe()
 	count, what := 0, "signature"

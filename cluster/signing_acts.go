@@ -32,7 +32,7 @@ func (s *State) authorizeClient(a Actor, p Permission, slot string) error {
 	return nil
 }
 
-// clientMay refuses a command of a client that lacks the right for it, or that is about keys of others.
+// clientMay refuses a client's command if the client lacks the right for it, or may not use its keys.
 func (s *State) clientMay(cmd Command, m Meta) error {
 	var keys, kinds []string
 	switch c := cmd.(type) {

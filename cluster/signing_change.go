@@ -11,8 +11,8 @@ import (
 
 const signingChange = "signing.change"
 
-// ChangeSigningClient replaces what a program may sign, and keeps its credential. It takes a role for the slot that the client has and
-// for the one that it gets. Whatever lets the program do more needs the approvals of a new client.
+// ChangeSigningClient replaces what a program may sign, and keeps its credential. It needs a role for both the old and the new
+// slot. A change that adds access needs the same approvals as a new client.
 type ChangeSigningClient struct {
 	Name      string    `json:"name"`
 	Slot      string    `json:"slot"`
@@ -36,7 +36,7 @@ func (c *ChangeSigningClient) describe() (string, string) {
 		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) + withRights(c.Rights)
 }
 
-// of returns a client as it is after the change.
+// of returns the client with the change applied.
 func (c *ChangeSigningClient) of(p SigningClient) SigningClient {
 	p.Name, p.Slot, p.Keys, p.Uses, p.Until, p.PerMinute = c.Name, c.Slot, c.Keys, c.Uses, c.Until, c.PerMinute
 	p.Rights = c.Rights
@@ -49,7 +49,7 @@ func (c *ChangeSigningClient) versions(s *State) (*uint64, uint64) {
 	return &c.Replaces, s.SigningClients[c.Name].Version
 }
 
-// allowed refuses before policies are asked, so that nobody approves in vain.
+// allowed runs before policies are checked, so that nobody approves a command that would be refused.
 func (c *ChangeSigningClient) allowed(s *State, m Meta) error {
 	p, ok := s.SigningClients[c.Name]
 	if !ok {
@@ -79,8 +79,8 @@ func (c *ChangeSigningClient) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// widening returns the client as a new one, unless the change only takes away. Grants do not say which keys a client may use, so
-// comparing them would not show it.
+// widening returns the access that the change adds. Unless it only removes access, the client counts as new, because grants
+// do not say which keys a client may use.
 func (c *ChangeSigningClient) widening(s *State) []access.Change {
 	p, ok := s.SigningClients[c.Name]
 	if !ok || p.covers(c.of(p)) {

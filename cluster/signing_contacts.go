@@ -2,7 +2,7 @@ package cluster
 
 import "time"
 
-// A Contact is what one node has heard from a signing client. Nodes report it with a delay.
+// A Contact records a signing client's requests to one node. Nodes report it with a delay.
 type Contact struct {
 	Seen         time.Time `json:"seen,omitzero"`           // its last request
 	Used         time.Time `json:"used,omitzero"`           // its last request to use or change a key
@@ -10,7 +10,7 @@ type Contact struct {
 	LastWrongPIN time.Time `json:"last_wrong_pin,omitzero"` // when the last of them was sent
 }
 
-// Add returns the contact after a later one.
+// Add merges a later contact into c, and returns the result.
 func (c Contact) Add(next Contact) Contact {
 	return Contact{latest(c.Seen, next.Seen), latest(c.Used, next.Used), c.WrongPINs + next.WrongPINs, latest(c.LastWrongPIN, next.LastWrongPIN)}
 }

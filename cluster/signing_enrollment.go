@@ -10,10 +10,10 @@ import (
 // certificates, and report their hashes.
 
 const (
-	// CodeLife is how long an enrollment code works, from the moment at which it is approved.
+	// CodeLife is the lifetime of an enrollment code, from its approval.
 	CodeLife = 24 * time.Hour
 
-	// maxCertificateLife is that of the client protocol, and a day for clocks that differ.
+	// maxCertificateLife is the limit of the client protocol, plus a day for clock skew.
 	maxCertificateLife = 91 * 24 * time.Hour
 
 	// maxRenewals bounds the renewals of a client in one day, each of which is an audit entry.
@@ -33,7 +33,7 @@ type EnrollmentCode struct {
 // Works reports whether a machine can enroll with the code.
 func (c EnrollmentCode) Works(now time.Time) bool { return !c.Used && now.Before(c.Until) }
 
-// A Machine is where a PKCS#11 client runs.
+// A Machine is the host on which a PKCS#11 client runs.
 type Machine struct {
 	Name     string    `json:"name"`    // its host name, as it reported it
 	Address  string    `json:"address"` // from which it enrolled
@@ -102,7 +102,7 @@ func (s *State) unclaimed(hash, client string) error {
 	return nil
 }
 
-// EnrollClient uses the code of a PKCS#11 client. The machine replaces the one that the client had.
+// EnrollClient redeems the code of a PKCS#11 client. The machine replaces the client's previous one.
 type EnrollClient struct {
 	Name        string             `json:"name"`
 	Code        string             `json:"code"` // its hash
@@ -172,8 +172,8 @@ func (c *RenewClient) apply(s *State, m Meta) error {
 	return nil
 }
 
-// IssueClientCode gives a PKCS#11 client a new enrollment code. It takes what adding the client takes. The machine that the client has
-// works until the code is used; that of a suspended client never works again.
+// IssueClientCode gives a PKCS#11 client a new enrollment code. It needs the same approvals as adding the client. The client's
+// current machine works until the code is used; that of a suspended client never works again.
 type IssueClientCode struct {
 	Name     string `json:"name"`
 	Slot     string `json:"slot"`     // of the client: a role for it is enough
@@ -196,7 +196,7 @@ func (c *IssueClientCode) versions(s *State) (*uint64, uint64) {
 	return &c.Replaces, s.SigningClients[c.Name].Version
 }
 
-// allowed refuses before policies are asked, so that nobody approves in vain.
+// allowed runs before policies are checked, so that nobody approves a command that would be refused.
 func (c *IssueClientCode) allowed(s *State, m Meta) error {
 	p, ok := s.SigningClients[c.Name]
 	switch {
@@ -207,7 +207,7 @@ func (c *IssueClientCode) allowed(s *State, m Meta) error {
 	case !m.Time.Before(p.Until):
 		return p.expired()
 	}
-	return check(s.unclaimed(c.Code, ""), s.mayLetSign(p, m.Actor)) // a code that it had would widen nothing
+	return check(s.unclaimed(c.Code, ""), s.mayLetSign(p, m.Actor)) // reusing its own code would not count as added access
 }
 
 func (c *IssueClientCode) apply(s *State, m Meta) error {

@@ -20,9 +20,9 @@ const (
 	orderOverhead = 1 << 10 // more than the rest of an order
 
 	maxClaims = 16
-	// claimLife is how long an act keeps its claims. The act of a node that has crashed ends only when that node is back.
+	// claimLife limits how long an act keeps its claims. The act of a node that has crashed ends only when that node is back.
 	claimLife = 2 * time.Minute
-	// abandonWithin is how long after its beginning an act can abandon the key that it has created.
+	// abandonWithin limits how long after its start an act can abandon the key that it has created.
 	abandonWithin = 15 * time.Minute
 )
 
@@ -91,7 +91,7 @@ func (c *OrderCertificate) apply(s *State, m Meta) error {
 	return nil
 }
 
-// within returns an act of the sending node in a slot, if it runs and has one of some names.
+// within returns the sending node's running act in a slot, if its kind is one of names.
 func (s *State) within(id, slot string, m Meta, names ...string) (Act, error) {
 	act := s.Acts[id]
 	if act.Node != m.Node || act.Object != "slot/"+slot || !slices.Contains(names, act.Act) {
@@ -100,7 +100,7 @@ func (s *State) within(id, slot string, m Meta, names ...string) (Act, error) {
 	return act, nil
 }
 
-// ReportOrders is a node's word that it has carried out some of its orders.
+// ReportOrders is a node's report that it has carried out some of its orders.
 type ReportOrders struct {
 	Slot string   `json:"slot"`
 	Done []uint64 `json:"done"` // their indexes
@@ -164,7 +164,7 @@ func (c *AbandonKey) apply(s *State, m Meta) error {
 	return s.destroy(d)
 }
 
-// Claimed reports whether a running act in a slot has one of some claims. See BeginAct.Claims.
+// Claimed reports whether a running act in a slot holds any of the claims. See BeginAct.Claims.
 func (s *State) Claimed(slot string, claims []string, now time.Time) bool {
 	for _, act := range s.Acts {
 		if act.Object == "slot/"+slot && now.Sub(act.Started) < claimLife &&
@@ -175,7 +175,7 @@ func (s *State) Claimed(slot string, claims []string, now time.Time) bool {
 	return false
 }
 
-// claim refuses an act for whose claims another one has come first.
+// claim refuses an act if another one already holds one of its claims.
 func (c *BeginAct) claim(s *State, m Meta) error {
 	if claims := c.Claims.Items(); len(claims) > 0 && s.Claimed(c.Slot, claims, m.Time) {
 		return refuse("claimed", c.Slot)

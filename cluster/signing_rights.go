@@ -16,7 +16,7 @@ const (
 	RightDelete       = "delete"        // destroy private keys
 )
 
-// ClientRights lists the rights in the order in which people read them.
+// ClientRights lists the rights in display order.
 func ClientRights() []string {
 	return []string{RightSign, RightDecrypt, RightCreate, RightSingleCopies, RightCertificates, RightRename, RightDelete}
 }
@@ -68,7 +68,7 @@ func (s Slot) AllowsNew(kinds []string) bool {
 	return slices.ContainsFunc(kinds, func(kind string) bool { return s.Partition.Allows(newKey + kind) })
 }
 
-// withRights returns the words about rights in an audit entry. Entries of clients that only sign stay as earlier releases wrote them.
+// withRights returns the text about rights in an audit entry. Entries of clients that only sign stay as earlier releases wrote them.
 func withRights(rights []string) string {
 	if len(rights) == 0 {
 		return ""

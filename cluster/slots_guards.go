@@ -2,15 +2,14 @@ package cluster
 
 import "slices"
 
-// A token that is new to a slot is one more place for the slot's keys, and anyone who has its code can use them there. So it
-// answers to what people have decided about both: to policies before it is made, and where people guard the code elsewhere,
-// to somebody who decides about codes. Nodes look at the State before they send anything, so a node that makes itself a seat
-// in its own name gets nothing by it. It can name a person who may decide, as for any act that no policy is about.
+// A new token in a slot gets the slot's keys, and anyone with its code can use them. So policies apply before it is created, and
+// if the slot's other codes are guarded, a user who decides about codes must admit it. Nodes check the State before they send
+// keys, so a node that adds a seat in its own name gets none. It can still name such a user, as for any act without a policy.
 
-// Takes reports whether keys of the slot travel to a node and from it.
+// Takes reports whether keys of the slot are copied to and from a node.
 func (s Slot) Takes(node string) bool { return s.Sync.Takes(node) && !s.Seats[node].Waits }
 
-// Outside says of a node whose token waits what to do.
+// Outside returns the message that explains how to admit the waiting token of a node.
 func Outside(slot, node string) string {
 	return refuse("outside", node, slot).Message
 }
@@ -21,7 +20,7 @@ func (s Slot) shares(seat Seat) bool {
 	return seat.Mode == Shared && split && slices.Contains(p.Nodes, seat.Node)
 }
 
-// admitting are the acts that it amounts to when a token takes part in a slot.
+// admitting returns the acts that admitting a token to a slot amounts to.
 func (s *State) admitting(slot Slot, seat Seat) (acts []string) {
 	if s.Protocol() < protocolAccess {
 		return s.listedJoining(slot, seat)
@@ -46,8 +45,8 @@ func (s *State) creation(label, node string) (latest Act, begun bool) {
 	return latest, begun
 }
 
-// mustWait reports whether a new token begins outside: something that it amounts to was not decided. Somebody who may decide
-// about codes decides by creating it.
+// mustWait reports whether a new token must wait for admission, because an act that it amounts to was not approved. A user
+// who may decide about codes admits it by creating it.
 func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	if others := without(slot.Seats, seat.Node); len(others) > 0 && slot.Partition.restricted() && (m.Actor.Kind == ByNode || slot.Refuses(m.Actor) != nil) {
 		return true
@@ -63,8 +62,8 @@ func (s *State) mustWait(slot Slot, seat Seat, m Meta) bool {
 	})
 }
 
-// adopted reports whether a seat that replaces old is Adopted: its code was changed from one that people had, and not as those have
-// decided who decide about codes.
+// adopted reports whether a seat that replaces old is Adopted: its code was changed from one that users had, without the
+// approval of those who decide about codes.
 func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
 	if s.Protocol() < protocolAccess || seat.Mode != Generated {
 		return false
@@ -80,10 +79,10 @@ func (s *State) adopted(label string, seat, old Seat, m Meta) bool {
 	return s.CoveredAct(slotSetMode) || Authorize(s, m.Actor, m.Node, MayManageCodes, "") != nil
 }
 
-// officersActs are what only security officers decide about a token and the keys that it brings.
+// officersActs lists the acts on a token and its keys that only security officers decide.
 var officersActs = []string{slotSetMode, seatLevel, slotPartition, accountPut}
 
-// takePart stores a token that does not wait. It fills a vacancy, and is no former token any more.
+// takePart stores an admitted token. It fills a vacancy, and is no longer a former token.
 func (s *State) takePart(slot Slot, seat Seat) {
 	slot.fill(seat.Node)
 	slot.Former.Tokens = slot.Former.without(seat.Node, seat.Serial)
@@ -92,7 +91,7 @@ func (s *State) takePart(slot Slot, seat Seat) {
 	s.regain(slot.Label, seat.Node)
 }
 
-// AdmitSeat lets a token take part in a slot that waits for that.
+// AdmitSeat admits a waiting token to its slot.
 type AdmitSeat struct {
 	Slot   string `json:"slot"`
 	Node   string `json:"node"`

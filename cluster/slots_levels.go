@@ -1,8 +1,8 @@
 package cluster
 
-// How well a token guards its keys is its security level: 3 is certified for publicly trusted certificates, 2 is certified for less,
-// 1 is software. A security officer sets it; of software the node tells it. Keys go to tokens of the same level or a higher one. Where
-// nobody has set levels, keys go everywhere, and no key leaves level 2 or 3 for a token without one, which may be lower.
+// A token's security level rates how well it protects keys: 3 is certified for publicly trusted certificates, 2 is certified for less,
+// 1 is software. A security officer sets it; the node reports level 1. Keys are copied to tokens of the same level or a higher one.
+// Without levels, keys are copied everywhere, but no key leaves level 2 or 3 for a token without one, which may be lower.
 
 // Security levels of tokens.
 const (
@@ -11,12 +11,12 @@ const (
 	LevelHighest   = 3
 )
 
-// Lowers reports whether keys would go from the token of one node to one of another that guards them less.
+// Lowers reports whether copying keys from one node's token to another's would lower their security level.
 func (s Slot) Lowers(from, to string) bool { return lowers(s.Seats[from].Level, s.Seats[to].Level) }
 
 func lowers(from, to int) bool { return from > LevelSoftware && to < from }
 
-// TooLow says why keys do not go from the token of one node to that of another, where Lowers reports so.
+// TooLow returns the reason why keys are not copied between two nodes for which Lowers is true.
 func (s Slot) TooLow(from, to string) string {
 	return tooLow(s.Label, from, s.Seats[from].Level, to, s.Seats[to].Level).Message
 }
@@ -28,8 +28,8 @@ func tooLow(slot, from string, high int, to string, low int) *Error {
 	return refuse("level-lower", slot, from, high, to, low)
 }
 
-// CheckLevel refuses the keys of a package for the token of a node, as levels are now. A package keeps the level of the token that its
-// keys are from, also when that has another one since.
+// CheckLevel refuses the keys of a package if the current level of a node's token is too low. A package keeps the level that
+// its source token had, even if that has changed since.
 func (s *State) CheckLevel(slot, id, source, to string) error {
 	seats, p := s.Slots[slot].Seats, s.Packages[id]
 	high := max(p.Level, seats[source].Level)
@@ -42,8 +42,8 @@ func (s *State) CheckLevel(slot, id, source, to string) error {
 	return nil
 }
 
-// CheckRestore refuses keys from a backup for the token of a node. level is that of the token which they were on, on the node that
-// created the backup; where nobody had set it then, the level of today counts.
+// CheckRestore refuses keys from a backup if the level of a node's token is too low. level is that of their token on the node
+// that created the backup. If it was not set then, the current level counts.
 func (s *State) CheckRestore(slot, source string, level int, to string) error {
 	if low, high := s.Slots[slot].Seats[to].Level, s.backedUp(slot, source, level); lowers(high, low) {
 		return tooLow(slot, source, high, to, low)
@@ -79,12 +79,12 @@ func (s *State) keepsLevel(p *Package, source string) error {
 	return nil
 }
 
-// SetLevel says how well the token of a node guards its keys.
+// SetLevel sets the security level of a node's token.
 type SetLevel struct {
 	Slot   string `json:"slot"`
 	Node   string `json:"node"`
 	Serial string `json:"serial"` // of the token that its author saw
-	Level  int    `json:"level"`  // 0: nobody says
+	Level  int    `json:"level"`  // 0: not set
 }
 
 func (c *SetLevel) slot() string { return c.Slot }

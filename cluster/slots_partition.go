@@ -37,27 +37,26 @@ const (
 	NoAccounts       = "none"
 )
 
-// Uses lists what a slot can be used for, in the order in which people read it.
+// Uses lists what a slot can be used for, in display order.
 func Uses() []string {
 	return []string{UseNewCA, UseNewOCSP, UseNewOther, UseCA, UseOCSP, UseOther, UseEscrow}
 }
 
-// KeyKinds lists the kinds of keys that uses tell apart.
+// KeyKinds lists the kinds of keys that uses distinguish.
 func KeyKinds() []string { return []string{UseCA, UseOCSP, UseOther} }
 
 // HeldKinds lists the kinds of keys that a slot can have: those of KeyKinds, and master escrow keys.
 func HeldKinds() []string { return append(KeyKinds(), UseEscrow) }
 
-// UsesOfKey are the uses of which one is enough to work with a key of some kind that is in the slot: to certify it, sign with it or send it.
-// It does not matter where it was created.
+// UsesOfKey returns the uses of which any one allows certifying, signing with or sending a key of a kind, wherever it was created.
 func UsesOfKey(kind string) []string { return []string{kind, newKey + kind} }
 
 const newKey = "new-"
 
-// NewKeyUse is the use that creating a key of some kind takes.
+// NewKeyUse returns the use that is needed to create a key of a kind.
 func NewKeyUse(kind string) string { return newKey + kind }
 
-// Allows reports whether a slot is for a use. Before anybody has decided, it is for all keys, but not for escrow.
+// Allows reports whether a slot allows a use. By default, it allows all keys, but not escrow.
 func (p Partition) Allows(use string) bool {
 	if p.Version == 0 {
 		return use != UseEscrow && slices.Contains(Uses(), use)
@@ -79,8 +78,8 @@ func (p Partition) Admits(account string) bool {
 // restricted reports whether only some accounts use the slot, or none.
 func (p Partition) restricted() bool { return p.Accounts != "" && p.Accounts != AllAccounts }
 
-// Refuses says why an actor may not use the slot for any of some uses; nil where one of them is allowed. Without uses it is about the
-// actor alone. The console of a node and its daemon are no accounts, so only the uses count for them.
+// Refuses returns why an actor may not use the slot for any of the uses, or nil if one is allowed. Without uses, only the actor
+// is checked. The console of a node and its daemon are not accounts, so only the uses count for them.
 func (s Slot) Refuses(a Actor, uses ...string) error {
 	if a.Kind == ByAccount && !s.Partition.Admits(a.Name) {
 		return refuse("slot-of-others", a.Name, s.Label)
@@ -95,13 +94,13 @@ func (s Slot) Refuses(a Actor, uses ...string) error {
 	return refuse("slot-not-for", s.Label, what)
 }
 
-// useWords name uses in refusals. They are in the audit trail, so they stay as they are.
+// useWords has the names of uses in refusals. They are in the audit log, so they must not change.
 var useWords = map[string]string{
 	UseNewCA: "new CA keys", UseNewOCSP: "new OCSP responder keys", UseNewOther: "new keys for other purposes",
 	UseCA: "existing CA keys", UseOCSP: "existing OCSP responder keys", UseOther: "existing keys for other purposes", UseEscrow: "key escrow",
 }
 
-// Title is what people call a slot, with its label.
+// Title returns the display name of a slot, with its label.
 func (s Slot) Title() string {
 	if s.Partition.Name == "" || s.Partition.Name == s.Label {
 		return s.Label
@@ -109,7 +108,7 @@ func (s Slot) Title() string {
 	return s.Partition.Name + " (" + s.Label + ")"
 }
 
-// KeyKind is what a key of a slot is for, as far as some node knows: one of HeldKinds.
+// KeyKind returns the purpose of a key in a slot, as far as any node knows it: one of HeldKinds.
 func (s *State) KeyKind(slot, fingerprint string) string {
 	if _, master := s.Escrow.Masters[fingerprint]; master {
 		return UseEscrow
@@ -129,7 +128,7 @@ func (s *State) KeyKind(slot, fingerprint string) string {
 	return cmp.Or(use, UseOther)
 }
 
-// SetPartition says what a slot is called, what it is for and which accounts use it.
+// SetPartition sets the display name, uses and accounts of a slot.
 type SetPartition struct {
 	Slot     string   `json:"slot"`
 	Name     string   `json:"name,omitempty"`
@@ -221,7 +220,7 @@ func (c *SetPartition) apply(s *State, m Meta) error {
 	return nil
 }
 
-// deselect takes an account that is gone off all slots: another one of that name is another person.
+// deselect removes a deleted account from all slots, because a later account with that name is another person.
 func (s *State) deselect(account string) {
 	for _, slots := range []*map[string]Slot{&s.Slots, &s.Removed} {
 		for _, name := range sorted(*slots) {

@@ -2,11 +2,10 @@ package cluster
 
 import "slices"
 
-// seatRemove is the act of taking a slot off a node. RemoveSeat has the same name, so one policy is about both.
+// seatRemove is the act of removing a slot from a node. RemoveSeat has the same name, so one policy covers both.
 const seatRemove = "seat.remove"
 
-// LeaveSlot is a node's word that it has no token in a slot any more: people have removed the slot there. The token stays
-// as it is, and so may the keys on it.
+// LeaveSlot is a node's report that a slot was removed from it. The token is left unchanged, and may still have its keys.
 type LeaveSlot struct {
 	Slot   string `json:"slot"`
 	Serial string `json:"serial"` // of the token that it had
@@ -39,8 +38,8 @@ func (c *LeaveSlot) apply(s *State, m Meta) error {
 	return nil
 }
 
-// turnAway lets nothing wait for the token of a node that has left a slot: no package, and no order to destroy a key. A key
-// that turns up there later is destroyed all the same.
+// turnAway ends the packages and destruction orders that wait for the token of a node that has left a slot. A key that
+// appears there later is still destroyed.
 func (s *State) turnAway(slot string, m Meta) {
 	for _, id := range sorted(s.Packages) {
 		p := s.Packages[id]
@@ -61,8 +60,7 @@ func (s *State) turnAway(slot string, m Meta) {
 	}
 }
 
-// comesBack finds what was removed from the token of a node that has left the slot before. Where it is the same token, that
-// is not sent there again.
+// comesBack handles a node that returns to a slot. If its token is the same, keys that were removed from it are not sent again.
 func (s *State) comesBack(slot, node, serial string) {
 	held, left := s.Keys[slot][node]
 	switch {

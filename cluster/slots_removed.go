@@ -10,7 +10,7 @@ import (
 // A token keeps its keys when it leaves a slot, so the slot remembers how they were guarded. A slot that loses its last token moves
 // to State.Removed. See keys_origins.go for what happens when the token or its keys come back.
 
-// Former is what a slot remembers of tokens that have left it.
+// Former holds a slot's records of the tokens that have left it.
 type Former struct {
 	Tokens []FormerToken        `json:"tokens,omitempty"` // in the order in which they left
 	Keys   map[string]FormerKey `json:"keys,omitempty"`   // by fingerprint: their keys that no token of the slot has
@@ -26,9 +26,9 @@ type FormerToken struct {
 	Serial  string    `json:"serial"` // empty once the token was initialized again
 	Mode    string    `json:"mode"`
 	Kept    bool      `json:"kept,omitempty"`    // the node had stored the code that people know
-	Adopted bool      `json:"adopted,omitempty"` // somebody had brought the token, and no security officer had accepted it
+	Adopted bool      `json:"adopted,omitempty"` // a user had brought the token, and no security officer had accepted it
 	Level   int       `json:"level,omitempty"`
-	Waited  bool      `json:"waited,omitempty"` // it never took part, so nobody has agreed to its guards
+	Waited  bool      `json:"waited,omitempty"` // it was never admitted, so its guards were never approved
 	Keys    int       `json:"keys"`             // how many it had
 	Listed  bool      `json:"listed,omitempty"` // its node had reported all of them
 	Time    time.Time `json:"time"`             // when it left
@@ -54,7 +54,7 @@ func (f Former) stranded() bool {
 	return slices.ContainsFunc(f.Tokens, func(t FormerToken) bool { return !t.Listed })
 }
 
-// retired returns a slot without the token of a node, which it remembers.
+// retired returns the slot with the token of a node moved to Former.
 func (s *State) retired(slot Slot, node string, m Meta) Slot {
 	seat, held := slot.Seats[node], s.Keys[slot.Label][node]
 	slot.Seats = without(slot.Seats, node)
@@ -78,7 +78,7 @@ func (s *State) retired(slot Slot, node string, m Meta) Slot {
 	return slot
 }
 
-// without returns a copy of the tokens, less one.
+// without returns a copy of the tokens without the given one.
 func (f Former) without(node, serial string) []FormerToken {
 	tokens := slices.DeleteFunc(slices.Clone(f.Tokens), func(t FormerToken) bool { return t.Node == node && t.Serial == serial })
 	if len(tokens) == 0 {
@@ -87,7 +87,7 @@ func (f Former) without(node, serial string) []FormerToken {
 	return tokens
 }
 
-// takesPartWith reports whether a token that takes part in a slot has a key.
+// takesPartWith reports whether an admitted token of a slot has a key.
 func (s *State) takesPartWith(slot Slot, fp string) bool {
 	for node, seat := range slot.Seats {
 		if _, has := s.Keys[slot.Label][node].Keys[fp]; has && !seat.Waits {
@@ -97,7 +97,7 @@ func (s *State) takesPartWith(slot Slot, fp string) bool {
 	return false
 }
 
-// formerKeys collects keys in a map that its user owns.
+// formerKeys collects keys in a map that the caller owns.
 type formerKeys map[string]FormerKey
 
 func (keys *formerKeys) add(fp string, k FormerKey) {
@@ -110,7 +110,7 @@ func (keys *formerKeys) add(fp string, k FormerKey) {
 	(*keys)[fp] = k
 }
 
-// shelve remembers a slot that has lost its last token, unless there is nothing that it guarded.
+// shelve records a slot that has lost its last token in State.Removed, unless it guarded nothing.
 func (s *State) shelve(slot Slot) {
 	if s.Protocol() < protocolAccess {
 		return
@@ -147,7 +147,7 @@ func (s *State) shelve(slot Slot) {
 	s.Removed = with(s.Removed, slot.ID(), slot)
 }
 
-// heldUse is one of KeyKinds as Held.Use has it.
+// heldUse converts one of KeyKinds to the form of Held.Use.
 func heldUse(kind string) string {
 	if kind == UseOther {
 		return ""
@@ -166,7 +166,7 @@ func (s *State) lostBy(slot Slot) map[string]LostKey {
 	return s.lostSlot(slot.Label).Keys
 }
 
-// regain forgets the former keys that the token of a node has, if it takes part.
+// regain drops the former keys that a node's token has, if the token is admitted.
 func (s *State) regain(label, node string) {
 	slot := s.Slots[label]
 	if len(slot.Former.Keys) == 0 || slot.Seats[node].Waits {
@@ -187,7 +187,7 @@ func (s *State) regain(label, node string) {
 	}
 }
 
-// orNil returns nil for an empty map, as a snapshot has it.
+// orNil returns nil for an empty map, as in a snapshot.
 func orNil[V any](m map[string]V) map[string]V {
 	if len(m) == 0 {
 		return nil
