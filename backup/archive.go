@@ -14,7 +14,7 @@ import (
 	"syscall"
 )
 
-// People unpack backups, pack them again with whatever tool they have, and compress them. This file finds the files of a backup
+// Users unpack backups, pack them again with any tool, and compress them. This file finds the files of a backup
 // in the result. Nothing here is trusted: the signed manifest decides whether they are intact.
 
 const (
@@ -37,7 +37,7 @@ type member struct {
 // An archive is the content of a tar or zip file.
 type archive struct {
 	members map[string]member // by path, which begins with a slash
-	flaw    error             // why its form is not that of a complete archive; members has what was found nevertheless
+	flaw    error             // why the archive is malformed or incomplete; members still has what was found
 }
 
 func (a *archive) add(name string, size int64, open func() io.Reader) error {
@@ -196,7 +196,7 @@ func readTar(from *io.SectionReader) (*archive, error) {
 	}
 }
 
-// filler is what tapes, block devices and transfers append to a file.
+// filler has the bytes that tapes, block devices and transfers append to a file.
 const filler = "\x00\x1a\xff \r\n"
 
 // checkFilling refuses data between the files of a tar and after its end, such as a second archive that other programs would read.
@@ -210,7 +210,7 @@ func checkFilling(gaps []*io.SectionReader, rest io.Reader) error {
 	return err
 }
 
-// only is a writer that takes certain bytes and fails at any other.
+// only is a writer that accepts certain bytes and fails at any other.
 type only struct {
 	allowed string
 	err     error
@@ -231,7 +231,7 @@ func trimRight(b []byte, set string) []byte {
 	return b
 }
 
-// unpadded is where a zip file ends at the latest. Its index is found from there.
+// unpadded returns the latest possible end of a zip file, from which its index is found.
 func unpadded(from *io.SectionReader) (int64, error) {
 	const record = 22 // the last one, which may end in zeros
 	buf := make([]byte, 1<<20)
@@ -295,7 +295,7 @@ func (u *unpacker) openZipped(f *zip.File) io.Reader {
 	return &inflating{u, "zip", in}
 }
 
-// rationed reads only so many bytes.
+// rationed is a ReaderAt with a limit on the total bytes read.
 type rationed struct {
 	from io.ReaderAt
 	left int64

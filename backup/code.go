@@ -68,7 +68,7 @@ func ParseCode(typed []byte) (*Code, error) {
 	return c, nil
 }
 
-// Text is the code as people write it down, in groups. Whoever asks clears it.
+// Text returns the code in groups, for writing down. The caller must clear the result.
 func (c *Code) Text() []byte {
 	text := make([]byte, 0, codeLength+codeLength/codeGroup)
 	for i := 0; i < codeLength; i += codeGroup {
@@ -80,7 +80,7 @@ func (c *Code) Text() []byte {
 	return text
 }
 
-// Differs is the first group in which two codes differ, counted from 1; 0 where they are the same.
+// Differs returns the first group in which two codes differ, counted from 1, or 0 if they are equal.
 func (c *Code) Differs(other *Code) int {
 	for i := 0; i < codeLength; i += codeGroup {
 		if subtle.ConstantTimeCompare(c.symbols[i:i+codeGroup], other.symbols[i:i+codeGroup]) != 1 {
@@ -93,18 +93,18 @@ func (c *Code) Differs(other *Code) int {
 // String keeps the code out of logs and messages.
 func (c *Code) String() string { return "(recovery code)" }
 
-// GoString does, too.
+// GoString is like String.
 func (c *Code) GoString() string { return c.String() }
 
-// Clear forgets the code.
+// Clear overwrites the code.
 func (c *Code) Clear() { clear(c.symbols[:]) }
 
-// Derive gives key material for one use.
+// Derive returns key material for one use.
 func (c *Code) Derive(use string, size int) ([]byte, error) {
 	return hkdf.Key(sha512.New, c.symbols[:], nil, Format+" "+use, size)
 }
 
-// Key is the private key that opens the sealed parts. Each half is derived as its own standard says it is stored, so that
+// Key returns the private key that opens the sealed parts. Each half is derived in the storage format of its own standard, so that
 // it does not depend on how a library derives key pairs.
 func (c *Code) Key() (hpke.PrivateKey, error) {
 	seed, err := c.Derive("ML-KEM-1024", mlkem.SeedSize)
@@ -128,7 +128,7 @@ func (c *Code) Key() (hpke.PrivateKey, error) {
 	return hpke.NewHybridPrivateKey(pq, ec)
 }
 
-// Public is the public half of Key, which every node has. It creates backups and opens none.
+// Public returns the public half of Key, which every node has. It can create backups, but not open them.
 func (c *Code) Public() ([]byte, error) {
 	key, err := c.Key()
 	if err != nil {
@@ -145,14 +145,14 @@ func CheckPublic(key []byte) error {
 	return nil
 }
 
-// Digest is how a backup names the public key that it was sealed with.
+// Digest returns the name by which a backup refers to the public key that it was sealed with.
 func Digest(public []byte) string {
 	sum := sha256.Sum256(public)
 	return hex.EncodeToString(sum[:])
 }
 
-// Vouch confirms, for anyone who has the code, that a cluster has this owner certificate. So the paper says which backups
-// are genuine, and not the place where they are stored.
+// Vouch confirms, for anyone who has the code, that a cluster has this owner certificate. So the code decides which backups
+// are genuine, not the place where they are stored.
 func (c *Code) Vouch(cluster string, owner []byte) ([]byte, error) {
 	key, err := c.Derive("vouch", 32)
 	if err != nil {
@@ -165,8 +165,8 @@ func (c *Code) Vouch(cluster string, owner []byte) ([]byte, error) {
 	return mac.Sum(nil), nil
 }
 
-// ErrCode says that a recovery code does not open a backup.
+// ErrCode means that a recovery code does not open a backup.
 var ErrCode = errors.New("this recovery code does not open this backup: a character is wrong, or the code is that of another cluster")
 
-// ErrOwner says that the recovery code opens a backup and does not know who signed it.
+// ErrOwner means that the recovery code opens a backup, but does not confirm its signer.
 var ErrOwner = errors.New("this recovery code does not confirm the owner certificate in this backup: the backup is forged, or the cluster got a new owner and nobody entered the recovery code after that")

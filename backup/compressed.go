@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A compression is a format that a backup may have been put in. One without reader is recognized only to name its command.
+// A compression is a format in which a backup may be compressed. One without reader is recognized only to name its command.
 type compression struct {
 	name      string
 	magic     string
@@ -84,7 +84,7 @@ func newUnpacker(size int64) *unpacker {
 	return &unpacker{most: most, effort: 24 * most}
 }
 
-// release ends the limit on the effort, for a backup that was verified.
+// release lifts the limit on the effort, for a backup that was verified.
 func (u *unpacker) release() { u.effort = math.MaxInt64 }
 
 var (
@@ -112,7 +112,7 @@ func (u *unpacker) decompress(c *compression, from *io.SectionReader) (*io.Secti
 	return seekable(open, size), err
 }
 
-// streams ends where no further compressed stream begins.
+// streams reads concatenated compressed streams, and ends where no further one begins.
 type streams struct {
 	in    io.Reader
 	ended func(error) bool

@@ -39,13 +39,13 @@ type Manifest struct {
 	Identity []byte    `json:"identity"`        // of the node, DER
 	Vouch    []byte    `json:"vouch,omitempty"` // see Code.Vouch
 
-	Level   string          `json:"level"`          // what opens the keys in it: one of the constants below
+	Level   string          `json:"level"`          // what opens the keys in it: LevelNone, LevelSecret or LevelCards
 	Lock    json.RawMessage `json:"lock,omitempty"` // of the backup key, for levels with keys
 	LeftOut []LeftOut       `json:"leftOut,omitempty"`
 	Parts   []Part          `json:"parts"`
 }
 
-// Cluster is which cluster a backup is of.
+// Cluster identifies the cluster of a backup.
 type Cluster struct {
 	ID         string `json:"id"`
 	Name       string `json:"name"`
@@ -65,7 +65,7 @@ const (
 	LevelCards  = "cards"  // the recovery code and smart cards
 )
 
-// LeftOut is keys of a slot that are not in a backup.
+// LeftOut describes keys of a slot that are not in a backup.
 type LeftOut struct {
 	Slot string `json:"slot"`
 	Keys int    `json:"keys"`
@@ -78,7 +78,7 @@ type Part struct {
 	Kind   string `json:"kind"`
 	Slot   string `json:"slot,omitempty"`          // of KindKeys
 	Keys   int    `json:"keys,omitempty"`          // how many, of KindKeys
-	Guard  int    `json:"securityLevel,omitempty"` // of the token that they were on, 1 to 3; 0: nobody had set it
+	Guard  int    `json:"securityLevel,omitempty"` // of the token that they were on, 1 to 3; 0 if not set
 	Size   int64  `json:"size"`
 	SHA256 string `json:"sha256"`
 }
@@ -102,7 +102,7 @@ func (m Manifest) Part(kind string) (Part, error) {
 	return m.Parts[i], nil
 }
 
-// FileName is what the backup is called where it is stored: cluster, node and time.
+// FileName returns the name under which the backup is stored: cluster, node and time.
 func (m Manifest) FileName() string {
 	return FilePrefix(m.Cluster.Name, m.Node) + m.Created.UTC().Format(fileTime) + ".tar"
 }
@@ -120,7 +120,7 @@ func FilePrefix(cluster, node string) string {
 	return "keyferry-" + plain + "-" + node + "-"
 }
 
-// encode gives the one form that a manifest has.
+// encode returns the canonical encoding of the manifest.
 func (m Manifest) encode() ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -130,7 +130,7 @@ func (m Manifest) encode() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// decodeManifest reads a manifest and refuses everything else than its one form, so that nobody reads it differently.
+// decodeManifest accepts only the canonical encoding, so that no other parser reads the manifest differently.
 func decodeManifest(text []byte) (m Manifest, err error) {
 	var version struct{ Format string }
 	if err := json.Unmarshal(text, &version); err != nil {
@@ -210,7 +210,7 @@ func isDigest(s string) bool {
 	return err == nil && len(b) == 32 && s == strings.ToLower(s)
 }
 
-// sums is the file SHA256SUMS.
+// sums returns the content of SHA256SUMS.
 func (m Manifest) sums() []byte {
 	var b bytes.Buffer
 	for _, p := range m.Parts {

@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A File is a backup that is complete and signed by the node that it names. Whether to believe that node, Believe tells.
+// A File is a backup that is complete and signed by the node that it names. Believe checks whether to trust that node.
 type File struct {
 	Manifest Manifest
 	Owner    *x509.Certificate
@@ -25,7 +25,7 @@ type File struct {
 	members map[string]member // by name
 }
 
-// ErrCutOff says that the end of a backup is missing.
+// ErrCutOff means that the end of a backup is missing.
 var ErrCutOff = errors.New("the file ends too early: it was not copied completely")
 
 var errNoTar = errors.New("this is not a backup of Keyferry: it is not a tar or zip file")
@@ -81,7 +81,7 @@ func (f *File) verify() error {
 	return nil
 }
 
-// Peek reads what a backup says it contains, and checks nothing else.
+// Peek returns the manifest of a backup, without verifying the backup.
 func Peek(from io.ReaderAt, size int64) (Manifest, error) {
 	a, err := newUnpacker(size).unpack(io.NewSectionReader(from, 0, size))
 	if err != nil {
@@ -94,7 +94,6 @@ func Peek(from io.ReaderAt, size int64) (Manifest, error) {
 	return decodeManifest(text)
 }
 
-// readText reads a small file.
 func readText(members map[string]member, name string, most int64) ([]byte, error) {
 	m, ok := members[name]
 	switch {
@@ -114,7 +113,7 @@ func damaged(name string) error {
 	return fmt.Errorf("%s in the backup is damaged: it does not have the digest that manifest.json says, so use another copy of the backup", name)
 }
 
-// authentic checks who signed the manifest.
+// authentic verifies the signature of the manifest, and its signer.
 func (f *File) authentic(signature string, manifest []byte) error {
 	m := f.Manifest
 	var err error
@@ -160,8 +159,8 @@ func (f *File) Believe(c *Code) error {
 	return nil
 }
 
-// Open gives the content of a sealed part, after Believe. A part that changed since Read fails at its end at the latest, so use
-// nothing before.
+// Open returns the content of a sealed part. Call Believe first. If the part has changed since Read, reading fails at its
+// end at the latest, so use nothing until then.
 func (f *File) Open(p Part, c *Code) (io.Reader, error) {
 	if err := f.Believe(c); err != nil {
 		return nil, err
@@ -176,7 +175,7 @@ func (f *File) Open(p Part, c *Code) (io.Reader, error) {
 	return newOpener(f.Raw(p), key, f.Manifest.ID, p.Name)
 }
 
-// Raw gives a part as it is in the file.
+// Raw returns a part as it is in the file.
 func (f *File) Raw(p Part) io.Reader {
 	m, ok := f.members[p.Name]
 	switch {

@@ -7,7 +7,7 @@ import (
 
 const readmeName = "README.txt"
 
-// readme tells anyone who finds the file, maybe in ten years and without Keyferry, what it is and what it takes.
+// readme explains the file and how to open it to anyone who finds it, perhaps in ten years and without Keyferry.
 func readme(m Manifest) []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Backup of the Keyferry cluster %s\n\n", m.Cluster.Name)

@@ -38,8 +38,8 @@ func NewWriter(staged io.ReadWriteSeeker, public []byte) (*Writer, error) {
 	return &Writer{ID: hex.EncodeToString(id), staged: staged, public: key, domain: Digest(public)}, nil
 }
 
-// Add writes one part. Name and Kind of p are given, and for keys also Slot and Keys. What content writes is sealed, except
-// keys, which come in a package that is sealed itself.
+// Add writes one part. The caller sets Name and Kind of p, and for keys also Slot and Keys. The output of content is sealed,
+// except for keys, which come in a package that is already sealed.
 func (w *Writer) Add(p Part, content func(io.Writer) error) error {
 	digest, counted := sha256.New(), new(counter)
 	out := io.MultiWriter(w.staged, digest, counted)
@@ -70,8 +70,8 @@ func (c *counter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Finish signs the manifest with the node's identity key and writes the backup. The caller gives what m says of cluster, node,
-// certificates and keys; the rest is filled in.
+// Finish signs the manifest with the node's identity key and writes the backup. The caller sets the cluster, node,
+// certificates and keys in m; Finish fills in the rest.
 func (w *Writer) Finish(out io.Writer, m Manifest, signer crypto.Signer) (Manifest, error) {
 	m.Format, m.ID, m.Domain = Format, w.ID, w.domain
 	m.Created = m.Created.UTC().Truncate(time.Second)
@@ -81,7 +81,7 @@ func (w *Writer) Finish(out io.Writer, m Manifest, signer crypto.Signer) (Manife
 	if err != nil {
 		return m, err
 	}
-	if _, err := decodeManifest(manifest); err != nil { // a mistake shows now and not on the day when it is needed
+	if _, err := decodeManifest(manifest); err != nil { // so that a bug shows now, not during a restore
 		return m, err
 	}
 	signature, err := syncpkg.SignBackup(manifest, signer)

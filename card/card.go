@@ -1,5 +1,5 @@
-// Package card is what a smart card is asked about backups and slots, and what it answers. Both are texts that people carry: the console
-// shows a request, "keyferry card answer" reads it where the card is, and its answer goes back to the console. The PIN never does.
+// Package card defines the requests to smart cards for backups and slots, and their answers. Both are texts that users copy: the console
+// shows a request, "keyferry card answer" reads it where the card is, and the answer goes back to the console. The PIN never does.
 package card
 
 import (
@@ -24,22 +24,22 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// What a card can be asked for.
+// Kinds of requests.
 const (
 	Register = "register" // to show that its key can agree on secrets, so that it can protect backups or slots
 	Open     = "open"     // to give its share of a backup key
 	Give     = "give"     // to give a custodian's shares of slot codes
 )
 
-// A Request is what a card is asked. Who answers it sees all of it, and the answer is good for nothing else.
+// A Request asks a card for an operation. Its holder sees all of it, and the answer is valid for nothing else.
 type Request struct {
 	Do      string    `json:"do"`
 	Cluster string    `json:"cluster"`
 	Node    string    `json:"node"` // that asks
-	By      string    `json:"by"`   // who wants it
+	By      string    `json:"by"`   // the requester
 	Until   time.Time `json:"until"`
 
-	Holder string   `json:"holder,omitempty"` // Register: whose card it is to be
+	Holder string   `json:"holder,omitempty"` // Register: the future holder of the card
 	Points [][]byte `json:"points,omitempty"` // Register, Give: one for each curve that a card may have
 
 	Custodian string   `json:"custodian,omitempty"` // Register, Give: the account whose card it is to be, or is
@@ -63,7 +63,7 @@ type Backup struct {
 	Created time.Time `json:"created"`
 }
 
-// Lock is what holders have to know of a backup key.
+// Lock holds the public data of a backup key that its holders need.
 type Lock struct {
 	Public   []byte      `json:"public"`
 	Need     int         `json:"need"`
@@ -71,7 +71,7 @@ type Lock struct {
 	Receiver []byte      `json:"receiver"` // point of the HSM that asks
 }
 
-// An Answer is what a card says to a request.
+// An Answer is a card's response to a request.
 type Answer struct {
 	Request []byte `json:"request"` // digest
 	Point   []byte `json:"point"`   // public key of the card
@@ -93,19 +93,19 @@ const (
 	maxText     = 1 << 20
 )
 
-// An Asked is a request as it is shown.
+// An Asked is a request with its canonical encoding.
 type Asked struct {
 	Request
 	body []byte
 }
 
-// Ask gives a request its one form.
+// Ask encodes a request canonically.
 func Ask(r Request) (Asked, error) {
 	body, err := json.Marshal(r)
 	return Asked{r, body}, err
 }
 
-// Text is what people carry.
+// Text returns the request as text for users to copy.
 func (a Asked) Text() string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: requestType, Bytes: a.body}))
 }
@@ -116,20 +116,20 @@ func (a Asked) Digest() []byte {
 	return sum[:]
 }
 
-// Number is the beginning of the digest. People compare it, so that nobody changes the request on its way.
+// Number returns the beginning of the digest. Users compare it to detect a request that was changed in transit.
 func (a Asked) Number() string { return Check(a.body) }
 
-// Check is the beginning of a digest as people compare it: of a card's public key, for example.
+// Check returns a short digest for users to compare, for example of a card's public key.
 func Check(b []byte) string {
 	sum := sha256.Sum256(b)
 	s := hex.EncodeToString(sum[:8])
 	return s[:4] + " " + s[4:8] + " " + s[8:12] + " " + s[12:]
 }
 
-// ID is the number without its spaces, for addresses.
+// ID returns Number without its spaces, for URLs.
 func (a Asked) ID() string { return strings.ReplaceAll(a.Number(), " ", "") }
 
-// ParseRequest reads what somebody has pasted.
+// ParseRequest parses a pasted request.
 func ParseRequest(text []byte) (a Asked, err error) {
 	if a.body, err = body(text, requestType, "a request to a card"); err != nil {
 		return a, err
@@ -167,13 +167,13 @@ func body(text []byte, want, what string) ([]byte, error) {
 	return nil, err
 }
 
-// Text is what people carry back.
+// Text returns the answer as text for users to copy.
 func (a Answer) Text() (string, error) {
 	b, err := json.Marshal(a)
 	return string(pem.EncodeToMemory(&pem.Block{Type: answerType, Bytes: b})), err
 }
 
-// ParseAnswer reads what somebody has pasted. Read accepts it only for the request that it answers.
+// ParseAnswer parses a pasted answer. The caller must check that it Answers the request.
 func ParseAnswer(text []byte) (a Answer, err error) {
 	b, err := body(text, answerType, "the answer of a card")
 	if err != nil {
@@ -217,13 +217,13 @@ func (a Asked) Names(point []byte) bool {
 	return slices.ContainsFunc(a.Cards, func(p []byte) bool { return bytes.Equal(p, point) })
 }
 
-// NewHolder is the person who gets the card in a request to register.
+// NewHolder returns the person who gets the card in a request to register.
 func (a Asked) NewHolder() string { return cmp.Or(a.Custodian, a.Holder) }
 
 // HandsOver reports whether the request records that another person has a card.
 func (a Asked) HandsOver() bool { return a.Do == Register && len(a.Cards) > 0 }
 
-// Answer answers with the key of a card.
+// Answer answers the request with the key of a card.
 func (a Asked) Answer(key ecdh.KeyExchanger) (answer Answer, err error) {
 	point := key.PublicKey().Bytes()
 	answer = Answer{Request: a.Digest(), Point: point}
@@ -276,7 +276,7 @@ func proof(secret, request []byte) []byte {
 // A Test lets cards show that they have the key that belongs to their public key, and can agree on secrets with it.
 type Test struct{ keys []*ecdh.PrivateKey }
 
-// NewTest makes a test for cards with each curve. Points go into the request.
+// NewTest creates a test for cards with any supported curve. The points go into the request.
 func NewTest() (t Test, points [][]byte, err error) {
 	for _, c := range []ecdh.Curve{ecdh.P256(), ecdh.P384(), ecdh.P521()} {
 		k, err := c.GenerateKey(rand.Reader)

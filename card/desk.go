@@ -16,7 +16,7 @@ const mostAsked = 16
 // ErrNoRequest means that a request is not open.
 var ErrNoRequest = errors.New("this request to a card has been answered or has expired, or the node was restarted: begin again")
 
-// A Desk remembers requests to register and to give shares, until a card answers. Each takes one answer.
+// A Desk holds open requests to register and to give shares. Each accepts one answer.
 type Desk struct {
 	mu    sync.Mutex
 	asked []pending // oldest first
@@ -28,7 +28,7 @@ type pending struct {
 	receiver *ecdh.PrivateKey // of Give
 }
 
-// Register asks a card to register. r says everything but what it is asked.
+// Register opens a request for a card to register. The caller sets all of r except the operation.
 func (d *Desk) Register(r Request, now time.Time) (Asked, error) {
 	r.Do = Register
 	return d.ask(r, nil, now)
@@ -85,8 +85,7 @@ func (d *Desk) Find(id, by string, now time.Time) (Asked, error) {
 	return d.asked[i].Asked, nil
 }
 
-// Take takes the answer of a card to a request of by, and ends that request. An answer that is refused leaves it open.
-// Wipe the result.
+// Take accepts a card's answer to a request of by, and closes that request. A refused answer leaves it open. Wipe the result.
 func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) bool) (Taken, error) {
 	answer, err := ParseAnswer(text)
 	if err != nil {
@@ -112,7 +111,7 @@ func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) 
 	return t, err
 }
 
-// Registered takes the answer of a card to what by has asked, and returns the request and the public key of the card.
+// Registered accepts a card's answer to a request of by, and returns the request and the public key of the card.
 func (d *Desk) Registered(text []byte, by string, now time.Time) (Request, []byte, error) {
 	t, err := d.Take(text, by, now, func(a Asked) bool { return a.Do == Register })
 	return t.Request, t.Point, err

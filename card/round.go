@@ -15,7 +15,7 @@ type Round struct {
 	given   map[int]bool
 }
 
-// Collect asks the cards of a lock for their shares. r says for what. Close the result.
+// Collect asks the cards of a lock for their shares, for the purpose in r. Close the result.
 func Collect(ctx context.Context, token *hsm.Token, lock hsm.Lock, r Request) (*Round, error) {
 	o, err := token.OpenLock(ctx, lock)
 	if err != nil {
@@ -32,13 +32,13 @@ func Collect(ctx context.Context, token *hsm.Token, lock hsm.Lock, r Request) (*
 	return &Round{a, o, map[int]bool{}}, nil
 }
 
-// Given reports whether the share with this number has come.
+// Given reports whether the share with this number was received.
 func (r *Round) Given(share int) bool { return r.given[share] }
 
-// Missing is how many shares must still come.
+// Missing returns the number of shares that are still needed.
 func (r *Round) Missing() int { return max(0, r.Lock.Need-len(r.given)) }
 
-// Take takes the answer of a card. The last one that is needed opens the backup key.
+// Take accepts the answer of a card. The last one that is needed opens the backup key.
 func (r *Round) Take(ctx context.Context, text []byte) (*hsm.Opening, error) {
 	a, err := ParseAnswer(text)
 	if err != nil {
@@ -64,7 +64,7 @@ func (r *Round) Take(ctx context.Context, text []byte) (*hsm.Opening, error) {
 	return r.opening, gone(r.opening.Open(ctx))
 }
 
-// gone explains the end of an opening that rested.
+// gone explains the error of an opening that a restart of the module has ended.
 func gone(err error) error {
 	if c := hsm.CodeOf(err); c == hsm.Stale || c == hsm.Down {
 		return fmt.Errorf("the HSM was restarted and has forgotten the cards that were read: open the backup again (%w)", err)
@@ -72,5 +72,5 @@ func gone(err error) error {
 	return err
 }
 
-// Close forgets the shares and the backup key.
+// Close destroys the shares and the backup key.
 func (r *Round) Close() { r.opening.Close() }

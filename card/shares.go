@@ -39,14 +39,14 @@ type Wanted struct {
 	Copies []Copy    `json:"copies"`
 }
 
-// A Purpose is what the asking node will do with a share.
+// A Purpose says what the requesting node will do with a share.
 type Purpose struct {
 	Code    string `json:"code"`
 	Request string `json:"request,omitempty"` // ID of a change that the custodian agrees to
 	Text    string `json:"text"`
 }
 
-// Purposes says what each share is wanted for.
+// Purposes describes the purpose of each requested share.
 func (a Asked) Purposes() (list []string) {
 	for _, w := range a.Wanted {
 		if len(w.For) == 0 {
@@ -102,7 +102,7 @@ func (w Wanted) SealedFor(point []byte) []byte {
 	return nil
 }
 
-// watched remembers why a card failed, so that this is not mistaken for a damaged share.
+// watched records why a card failed, so that this is not mistaken for a damaged share.
 type watched struct {
 	ecdh.KeyExchanger
 	err error
@@ -161,7 +161,7 @@ func (a Asked) takeShares(receiver *ecdh.PrivateKey, answer Answer) (Taken, erro
 type Taken struct {
 	Asked
 	Point  []byte   // public key of the card
-	File   bool     // it says that it is a software card
+	File   bool     // the card is reported to be a software card
 	Shares [][]byte // one for each of Wanted; nil where the card has none
 }
 

@@ -2,9 +2,9 @@ package cluster
 
 import "slices"
 
-// What acts on keys take of what their slot is for. Which accounts use a slot is asked with each permission: see Authorize.
+// This file checks acts on keys against the uses of their slot. Authorize checks the slot's accounts with each permission.
 
-// usesOf says for acts of people which uses a key of some kind takes, of which one has to be allowed. An act that is not here takes none.
+// usesOf returns, for each act of a user and kind of key, the uses of which one must be allowed. Other acts need none.
 var usesOf = map[string]func(kind string) []string{
 	keyCreate: func(kind string) []string { return []string{newKey + kind} },
 	keyImport: func(kind string) []string { return []string{kind} },
@@ -28,8 +28,8 @@ const (
 	escrowCreate       = "escrow.create"
 )
 
-// CheckUses refuses what the slot is not for that cmd is about. What a node does automatically passes: it copies keys that the slot has, as
-// people have decided.
+// CheckUses refuses a command that the uses of its slot do not allow. A node's automatic commands pass, because they only
+// copy keys that the slot already has.
 func (s *State) CheckUses(cmd Command, a Actor) error {
 	act, begins := cmd.(*BeginAct)
 	if begins && act.Signer != "" {
@@ -61,14 +61,14 @@ func (s *State) CheckUses(cmd Command, a Actor) error {
 	return nil
 }
 
-// turns reports whether a certificate makes a key one of another kind. That is like creating such a key.
+// turns reports whether a certificate changes the kind of a key. That counts as creating such a key.
 func (c *BeginAct) turns(s *State, kind string) bool {
 	certifies := c.Act == certificateIssue || c.Act == certificateImport || c.Act == certificateRequest
 	keys := c.Keys.Items()
 	return certifies && len(keys) == 1 && s.KeyKind(c.Slot, keys[0].Fingerprint) != kind
 }
 
-// kindsIn are the kinds of keys that a command is about. An act that names none may be about all of them.
+// kindsIn returns the kinds of keys that a command affects. An act that names none may affect all of them.
 func (s *State) kindsIn(cmd Command) []string {
 	switch c := cmd.(type) {
 	case *BeginAct:
@@ -90,7 +90,7 @@ func (s *State) kindsIn(cmd Command) []string {
 	return KeyKinds()
 }
 
-// KindsOf are the kinds of some keys of a slot, each once, in the order of HeldKinds.
+// KindsOf returns the distinct kinds of the given keys of a slot, in the order of HeldKinds.
 func (s *State) KindsOf(slot string, prints []string) []string {
 	found := map[string]bool{}
 	for _, fp := range prints {

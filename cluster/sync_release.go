@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// ReleaseKeys lets keys travel to nodes that lack them, where that waits for a person. What is released goes on its
-// way as soon as a node that holds it can send it.
+// ReleaseKeys releases waiting keys for nodes that lack them. A key is sent as soon as a node that has it can do so.
 type ReleaseKeys struct {
 	Slot  string   `json:"slot"`
 	Keys  []string `json:"keys"`  // fingerprints
@@ -31,7 +30,7 @@ func (c *ReleaseKeys) validate() error {
 	return check(checkLabel(c.Slot), checkPrints(c.Keys), checkRange("number of nodes", len(c.Nodes), 1, maxNodes), checkNames("the release", c.Nodes, maxNodes))
 }
 
-// checkPrints refuses a list of keys that is empty or too long, or has something in it that is no fingerprint.
+// checkPrints refuses a list of fingerprints that is empty, too long or malformed.
 func checkPrints(keys []string) error {
 	if len(keys) == 0 || len(keys) > maxPackageKeys {
 		return errorf(Invalid, "%s are named; 1 to %d can be at once", plural(len(keys), "key"), maxPackageKeys)
@@ -44,7 +43,7 @@ func checkPrints(keys []string) error {
 	return nil
 }
 
-// allowed keeps nodes from releasing what a person shall.
+// allowed refuses nodes: only users release keys.
 func (c *ReleaseKeys) allowed(_ *State, m Meta) error {
 	if m.Actor.Kind == ByNode {
 		return refuse("release-by-node")
@@ -84,7 +83,7 @@ func (s *State) heldElsewhere(slot, fp, node string) bool {
 	return false
 }
 
-// merged is a copy of m with at for each of keys.
+// merged returns a copy of m in which each of keys has the time at.
 func merged(m map[string]time.Time, keys []string, at time.Time) map[string]time.Time {
 	c := make(map[string]time.Time, len(m)+len(keys))
 	for k, v := range m {
@@ -96,7 +95,7 @@ func merged(m map[string]time.Time, keys []string, at time.Time) map[string]time
 	return c
 }
 
-// RestoreKeys lets keys come back that were removed on a node by another program, or through Keyferry.
+// RestoreKeys allows keys to be copied back to a node from which another program or Keyferry has removed them.
 type RestoreKeys struct {
 	Slot string   `json:"slot"`
 	Node string   `json:"node"`
@@ -114,7 +113,7 @@ func (c *RestoreKeys) validate() error {
 	return check(checkLabel(c.Slot), checkName("node name", c.Node), checkPrints(c.Keys))
 }
 
-// allowed keeps nodes from bringing back what was removed.
+// allowed refuses nodes: only users restore removed keys.
 func (c *RestoreKeys) allowed(_ *State, m Meta) error {
 	if m.Actor.Kind == ByNode {
 		return refuse("restore-by-node")
@@ -138,8 +137,8 @@ func (c *RestoreKeys) apply(s *State, m Meta) error {
 	return nil
 }
 
-// RefusePackage says that a node does not take a package that was sent automatically, or cannot get it. It frees its keys
-// for another package, of the same node or another.
+// RefusePackage reports that a node rejects an automatically sent package, or cannot receive it. That frees its keys
+// for another package from any node.
 type RefusePackage struct {
 	Package string `json:"package"` // id
 	Reason  string `json:"reason"`  // for people

@@ -8,24 +8,24 @@ import (
 // A Pair is a key, by its fingerprint, and a node that lacks it.
 type Pair struct{ Key, Node string }
 
-// A Trip is what the cluster knows of a key's way to a node that lacks it.
+// A Trip is the status of the transfer of a key to a node that lacks it.
 type Trip struct {
-	Package string    // on its way now; "" when none is
-	Tries   int       // packages that brought nothing
+	Package string    // in transit now; "" if none is
+	Tries   int       // packages that delivered nothing
 	Last    time.Time // when the last of them ended
-	Reason  string    // why, where the node has said so
+	Reason  string    // why, if the node reported it
 }
 
-// arriving is how long the report of a node's keys may come after its receipt.
+// arriving limits how long after its receipt a node may report the key.
 const arriving = 30 * time.Second
 
-// Trips are the ways of some keys of a slot, by packages that are sent automatically.
+// Trips holds the transfers of some keys of a slot by automatically sent packages.
 type Trips struct {
 	packages []*parcel
 	by       map[string][]*parcel // by fingerprint
 }
 
-// A parcel is a package, with those of its keys that are asked for.
+// A parcel is a package, with those of its keys that the caller asked for.
 type parcel struct {
 	read time.Time // it holds no change that was reported later
 	keys []string
@@ -34,8 +34,7 @@ type parcel struct {
 	receipts map[string]Receipt
 }
 
-// Trips finds the packages with some keys of a slot. It costs as much as there are keys in the remembered packages of
-// the slot, and not that much for each node.
+// Trips finds the packages with the given keys. Its cost is linear in the keys of the slot's recorded packages, not per node.
 func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 	trips, asked := Trips{by: map[string][]*parcel{}}, make(map[string]bool, len(keys))
 	for _, fp := range keys {
@@ -69,8 +68,8 @@ func (s *State) Trips(slot string, keys []string, now time.Time) Trips {
 	return trips
 }
 
-// To is the way of a key to a node that lacks it; or that has it and lacks certificates, by packages that hold the
-// change at since.
+// To returns the transfer of a key to a node that lacks it or its certificates. For certificates, only packages that
+// contain the change at since count.
 func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
 		if one, is := p.to[node]; is && !p.read.Before(since) {
@@ -80,7 +79,7 @@ func (t Trips) To(node, fp string, since time.Time) (trip Trip) {
 	return trip
 }
 
-// Again is the way of a key to a node for which it was released or restored at some time. Earlier packages were no failed tries.
+// Again returns the transfer of a key that was released or restored for a node. Packages before that do not count as failures.
 func (t Trips) Again(node, fp string, released time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
 		if one, is := p.to[node]; is && (one.Package != "" || one.Last.After(released)) {
@@ -90,8 +89,8 @@ func (t Trips) Again(node, fp string, released time.Time) (trip Trip) {
 	return trip
 }
 
-// Update is the way of names and certificates to a node that has the key. A package is on its way until the node answers, even an
-// outdated one. The node reports before it answers, so a package was a failed try if no copy has changed since it was created.
+// Update returns the transfer of names and certificates to a node that has the key. A package is in transit until the node answers,
+// even an outdated one. The node reports before it answers, so a package has failed if no copy has changed since it was created.
 func (t Trips) Update(node, fp string, changed time.Time) (trip Trip) {
 	for _, p := range t.by[fp] {
 		one, is := p.to[node]
@@ -114,7 +113,7 @@ func (t *Trip) add(one Trip) {
 	}
 }
 
-// Waiting counts the packages that are on their way to each node with a key that it lacks.
+// Waiting counts, for each node, the packages in transit with a key that it lacks.
 func (t Trips) Waiting(lacks func(node, fp string) bool) map[string]int {
 	count := map[string]int{}
 	for _, p := range t.packages {
@@ -127,7 +126,7 @@ func (t Trips) Waiting(lacks func(node, fp string) bool) map[string]int {
 	return count
 }
 
-// trip reports whether a package is on its way to a node, or how that ended.
+// trip reports whether a package is in transit to a node, or how its transfer ended.
 func (p *Package) trip(node string, inv Inventory, now time.Time) (live bool, ended time.Time, reason string) {
 	if r, ok := p.Receipts[node]; ok {
 		if r.Time.After(inv.Reported) && now.Sub(r.Time) < arriving && r.Failed+r.Conflicts == 0 {
@@ -144,8 +143,8 @@ func (p *Package) trip(node string, inv Inventory, now time.Time) (live bool, en
 	return true, time.Time{}, ""
 }
 
-// travels refuses a package of a node's own accord where the State knows better: the keys are there, were removed
-// there, or are on their way already. So only one node at a time sends a key to another.
+// travels refuses an automatically sent package whose keys are already on the receiver, were removed there, or are in
+// transit. So only one node at a time sends a key to another.
 func (s *State) travels(p *Package, m Meta) error {
 	slot := s.Slots[p.Slot]
 	policy := slot.Sync
@@ -188,8 +187,8 @@ func (s *State) travels(p *Package, m Meta) error {
 	return nil
 }
 
-// beaten reports whether a package was refused because another node was faster. That is how nodes agree on who sends a key, so it is
-// no refusal for people to look into.
+// beaten reports whether a package was refused because another node was faster. Nodes agree on the sender in this way,
+// so the refusal needs no attention.
 func (s *State) beaten(why *Error) bool {
 	return s.Protocol() >= protocolReasons && (why.Reason == "key-there" || why.Reason == "key-under-way")
 }

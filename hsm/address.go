@@ -8,15 +8,14 @@ import (
 	"unicode"
 )
 
-// A token is addressed by its serial number where no other has that. PKCS#11 means the number of the device, though: all
-// tokens of a TPM have one, those for several codes of a card may, and some modules tell none. There the label belongs to
-// the address.
+// A token is addressed by its serial number if that is unique. But in PKCS#11 the number belongs to the device: all tokens
+// of a TPM share one, the tokens for several codes of a card may, and some modules report none. The address then includes the label.
 
-// maxAddress bounds it, in bytes: the cluster keeps no longer ones.
+// maxAddress is the length in bytes of the longest address that the cluster stores.
 const maxAddress = 32
 
-// Address is serial number and label of a token in one: "0000000000000000:payroll", or "label:payroll" without a serial
-// number. A label that does not fit is cut, and its hash put behind it.
+// Address combines the serial number and label of a token: "0000000000000000:payroll", or "label:payroll" without a serial
+// number. A label that does not fit is truncated, and its hash is appended.
 func Address(number, label string) string {
 	prefix := cmp.Or(number, "label") + ":"
 	printable := strings.Map(func(r rune) rune {
@@ -34,8 +33,8 @@ func Address(number, label string) string {
 	return prefix + strings.ToValidUTF8(printable[:min(len(printable), room)], "") + hash
 }
 
-// Find finds the token with an address. label is what the token was called when its address was stored: by now another
-// one may have the same serial number. It is empty where nobody knows.
+// Find returns the token with an address. label is the token's label when its address was stored, or empty if unknown.
+// It is needed because another token may have the same serial number by now.
 func (i Info) Find(address, label string) (TokenInfo, error) {
 	var found []TokenInfo
 	var others []string // with the serial number and another label
@@ -64,22 +63,22 @@ func (i Info) Find(address, label string) (TokenInfo, error) {
 	return TokenInfo{}, err
 }
 
-// Know says what the token with an address was called when that was stored. So the token keeps its address when another
-// one with the same serial number comes, and that one never gets it.
+// Know records the label that a token had when its address was stored. The token then keeps its address if another
+// one with the same serial number appears, and that one never gets it.
 func (m *Module) Know(address, label string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.known[address] = label
 }
 
-// label is what the token with an address is known to be called.
+// label returns the label that Know has recorded for an address.
 func (m *Module) label(address string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.known[address]
 }
 
-// address gives each token its address: the one that it is known by, its serial number where that is its own, or both
+// address sets the address of each token: the one that it is known by, its serial number if that is unique, or both
 // serial number and label.
 func (m *Module) address(tokens []TokenInfo) {
 	m.mu.Lock()

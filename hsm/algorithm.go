@@ -12,7 +12,7 @@ type Algorithm struct {
 	Hash  crypto.Hash // zero: any
 }
 
-// Allows reports whether a key signs with some options.
+// Allows reports whether the key can sign with opts.
 func (a Algorithm) Allows(opts crypto.SignerOpts) bool {
 	_, pss := opts.(*rsa.PSSOptions)
 	return !a.Fixed || pss == a.PSS && (a.Hash == 0 || a.Hash == opts.HashFunc())

@@ -17,14 +17,14 @@ import (
 const (
 	cachedPause    = 15 * time.Second // between comparisons, for a module that is known to cache
 	unknownPause   = 2 * time.Minute  // for a module that may
-	databasePause  = time.Second      // between looks at the time of a database
+	databasePause  = time.Second      // between checks of the modification time of a database
 	databaseQuiet  = 3 * time.Second  // since its last write: a child that starts locks it, and the writer would fail
 	databaseAnyway = 10 * time.Minute // without a write: tpm2-pkcs11 can also keep tokens elsewhere
 	compareShare   = 20               // the pause is at least this many times the duration of a comparison
 	compareFailing = 30 * time.Minute // the longest pause after failures
 )
 
-// cached is what a Module knows of the cache in its library.
+// cached holds the state of the comparisons with a library's cache.
 type cached struct {
 	wake    chan struct{}
 	source  atomic.Pointer[source] // nil before the first child
@@ -37,7 +37,7 @@ type cached struct {
 	lasting objectSet // differences that a restart did not end; owned by followCache
 }
 
-// A source is where a child has its objects from.
+// A source describes the store from which a child has read its objects.
 type source struct {
 	documented caching
 	database   string    // empty if there is none, or it is not known
@@ -53,7 +53,7 @@ func (s *source) written() time.Time {
 	return info.ModTime()
 }
 
-// learnCache notes the source of a new child.
+// learnCache records the source of a new child.
 func (m *Module) learnCache(ctx context.Context, l *lease, info Info) {
 	m.learnProfile(info)
 	s := &source{documented: ProfileOf(info).cache}
@@ -79,8 +79,7 @@ func (m *Module) caching() caching {
 	}
 }
 
-// Unnoticed says why changes by other programs may not be listed at present, and what to do. It is empty where they are, and does
-// not wait.
+// Unnoticed returns why changes by other programs may not be listed now, and what to do, or "" if they are. It does not block.
 func (m *Module) Unnoticed() string {
 	if why := m.cache.behind.Load(); why != nil {
 		return *why
@@ -95,7 +94,7 @@ const cardAdvice = "The module reads the card once. After another program has ch
 
 const restartAdvice = "deactivate the slot and enter its code again, or restart Keyferry"
 
-// A comparison is what was compared, and when the next one may follow.
+// A comparison records what was compared, and when the next one may follow.
 type comparison struct {
 	source  *source
 	open    []string  // tokens
@@ -123,7 +122,7 @@ func (c comparison) due(next comparison, s *source, kind caching, asked bool) bo
 	return asked || since >= c.rest
 }
 
-// followCache has the module's child see what other programs change, until ctx ends.
+// followCache keeps the module's child up to date with changes by other programs, until ctx ends.
 func (m *Module) followCache(ctx context.Context) {
 	last := comparison{ended: time.Now()}
 	for asked, pause := false, databasePause; ; {

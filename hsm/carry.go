@@ -12,7 +12,7 @@ import (
 	"fmt"
 )
 
-// A Carried key was wrapped in software, where somebody read it from a file, for the transport key of one token. Nobody else can open it.
+// A Carried key was read from a file and wrapped in software for the transport key of one token. Only that token can open it.
 type Carried struct {
 	Ephemeral  []byte `json:"ephemeral"`   // the sender's ephemeral public key, as an uncompressed P-521 point; empty for an RSA transport key
 	PackageKey []byte `json:"package_key"` // the key that wraps Blob, itself wrapped as in RFC 5649, or by RSA-OAEP with SHA-256
@@ -35,7 +35,7 @@ func Carry(transport, private, public []byte) (Carried, error) {
 	key := make([]byte, 32)
 	defer clear(key)
 	rand.Read(key)
-	parsed, _ := x509.ParsePKIXPublicKey(transport) // the point of Scheme is none
+	parsed, _ := x509.ParsePKIXPublicKey(transport) // the point of Scheme does not parse
 	if to, is := parsed.(*rsa.PublicKey); is {
 		wrapped, err := rsa.EncryptOAEP(sha256.New(), rand.Reader, to, key, nil)
 		return Carried{Ephemeral: []byte{}, PackageKey: wrapped, Blob: WrapKWP(key, private)}, err
@@ -69,7 +69,7 @@ func Carry(transport, private, public []byte) (Carried, error) {
 func WrapKWP(kek, plain []byte) []byte {
 	block, err := aes.NewCipher(kek)
 	if err != nil {
-		panic(err) // the length is ours
+		panic(err) // the key length is fixed by the callers
 	}
 	out := binary.BigEndian.AppendUint32([]byte{0xA6, 0x59, 0x59, 0xA6}, uint32(len(plain)))
 	out = append(out, plain...)

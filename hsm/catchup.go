@@ -17,10 +17,10 @@ const (
 
 var errInUse = errors.New("it is in use")
 
-// harmless are the operations after which a restart interrupts nothing: their callers list again and repeat them.
+// harmless lists the operations that a restart may follow safely: their callers list the objects again and retry.
 var harmless = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpPublic: true, OpContents: true, OpSign: true, OpDecrypt: true, OpRandom: true, OpAgree: true}
 
-// An objectSet has objects by what they contain, since handles differ between children.
+// An objectSet identifies objects by their content, since handles differ between children.
 type objectSet map[seenObject]bool
 
 type seenObject struct {
@@ -48,7 +48,6 @@ func (s objectSet) add(serial string, digests []byte) {
 	}
 }
 
-// openTokens lists the tokens that are open.
 func (m *Module) openTokens() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -172,7 +171,7 @@ func (m *Module) loginApart(ctx context.Context, second *lease, serial string) e
 	return err
 }
 
-// refusal is why the code that is held for a token must not be tried; nil if it may.
+// refusal returns why the code that is held for a token must not be tried, or nil.
 func (m *Module) refusal(serial string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -2,23 +2,23 @@ package hsm
 
 import "fmt"
 
-// A Doubt is why it is not certain which key an object of a token is. Nothing that cannot be undone is done to such a key.
+// A Doubt is the reason why the identity of a key on a token is unverified. Nothing irreversible is done to such a key.
 type Doubt struct {
 	Code   DoubtCode
-	Detail string // what the module says, where that helps
+	Detail string // the module's error, if that helps
 }
 
-// DoubtCode is the kind of a doubt. The numbers go from node to node; one that is no longer used stays reserved.
+// DoubtCode is the kind of a Doubt. Nodes exchange the numbers, so one that is no longer used stays reserved.
 type DoubtCode int
 
 // The kinds of doubt; 0 is none.
 const (
-	DoubtPublic DoubtCode = 1 // no public key on the token is that of the private key
-	DoubtUnable DoubtCode = 2 // the key may do nothing by which it could prove itself
+	DoubtPublic DoubtCode = 1 // no public key on the token matches the private key
+	DoubtUnable DoubtCode = 2 // the key allows no operation that could verify it
 	DoubtAsks   DoubtCode = 3 // the key asks for its code at each use
 	DoubtFailed DoubtCode = 4 // the module failed; it is tried again
-	DoubtLater  DoubtCode = 5 // so many keys prove themselves that this one is not done yet
-	DoubtNames  DoubtCode = 6 // only its names tell which key it is; on its own token that is enough
+	DoubtLater  DoubtCode = 5 // verification is pending, because there are many keys
+	DoubtNames  DoubtCode = 6 // only its names identify it; on its own token that is enough
 	DoubtTwins  DoubtCode = 7 // the same, and another key of the token has the same names
 )
 
@@ -34,7 +34,7 @@ var doubtTexts = map[DoubtCode]string{
 	DoubtTwins:  "other keys of its token have the same ID and label, and nothing else tells them apart: give them different labels with the tools of your HSM",
 }
 
-// String says what is in doubt and what to do; it is empty where nothing is.
+// String describes the doubt and its remedy. It is empty if there is no doubt.
 func (d Doubt) String() string {
 	if d.Code == 0 {
 		return ""

@@ -12,11 +12,10 @@ import (
 	"github.com/fsnotify/fsnotify"
 )
 
-// PKCS#11 tells of no change that another program makes. Modules that are software keep their tokens in files, and the kernel
-// tells of changes to these.
+// PKCS#11 does not report changes by other programs. Software modules keep their tokens in files, which the kernel can watch.
 
-// An object is written in several steps, and a look in between has to be repeated. So changes are collected for filesPause, and then
-// until none has come for filesQuiet, but for filesMost at most.
+// An object is written in several steps, and a listing in between has to be repeated. So changes are collected for filesPause,
+// and then until none has come for filesQuiet, but no longer than filesMost.
 const (
 	filesPause = 20 * time.Millisecond
 	filesQuiet = 5 * time.Millisecond
@@ -28,7 +27,7 @@ var (
 	configDir = regexp.MustCompile(`configdir='(?:sql:|dbm:)?([^']+)'`)
 )
 
-// Folder is the directory in which the module keeps its tokens; empty where it has none, or none that is known.
+// Folder returns the directory in which the module keeps its tokens, or "" if there is none or it is unknown.
 func (c Config) Folder() string {
 	if m := configDir.FindStringSubmatch(c.InitArgs); m != nil { // NSS
 		return m[1]
@@ -52,10 +51,10 @@ func (c Config) Folder() string {
 	return ""
 }
 
-// Watched reports whether Config.Written tells of what other programs change.
+// Watched reports whether Config.Written is called for changes by other programs.
 func (m *Module) Watched() bool { return m.watched.Load() }
 
-// watchFiles says whenever somebody has written to the module's files, until ctx ends.
+// watchFiles reports writes to the module's files until ctx ends.
 func (m *Module) watchFiles(ctx context.Context) {
 	dir := m.cfg.Folder()
 	if dir == "" || m.cfg.Written == nil {
@@ -72,7 +71,7 @@ func (m *Module) watchFiles(ctx context.Context) {
 	}
 	filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() {
-			w.Add(path) // one that cannot be watched is looked at as others are
+			w.Add(path) // a token that cannot be watched is polled
 		}
 		return nil
 	})

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Free finds a slot where a token can be created. Where there is none, the error names the slots that count as in use although
-// the module does not call them initialized.
+// Free returns a slot in which a token can be created. If there is none, the error names the slots that count as in use
+// although the module does not report them as initialized.
 func (i Info) Free() (TokenInfo, error) {
 	var doubtful []string
 	for _, t := range i.Tokens {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// fresh is what a program sees that starts now.
+// fresh caches the Info that a newly started process sees.
 type fresh struct {
 	mu   sync.Mutex
 	at   time.Time
@@ -14,8 +14,8 @@ type fresh struct {
 	err  error
 }
 
-// Fresh is Info with what other programs have created since the module's child was started, which that one does not show. It is
-// asked for in a child of its own, so it disturbs nobody; who asks within a second gets the same answer.
+// Fresh is like Info, but includes tokens that other programs have created since the module's child started. It uses a
+// separate child, so it disturbs no other call. The result is cached for a second.
 func (m *Module) Fresh(ctx context.Context) (Info, error) {
 	if m.Profile().OnCard() { // its child sees cards come and go, and another one would reset them
 		return m.Info(ctx)

@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// A hush takes codes out of what a module prints: with their debugging on, some print what they are given.
+// A hush redacts codes from a module's output: with debugging on, some modules print their arguments.
 type hush struct {
 	mu    sync.Mutex
-	given map[*byte][]byte // to calls that run or have just ended
+	given map[*byte][]byte // the codes of calls that are running or have just ended
 }
 
-// hushAfter is how long what a call has printed may be on its way.
+// hushAfter limits how long after a call its output may still arrive.
 const hushAfter = time.Second
 
-// give notes the codes in the arguments of a call until it is done and its output has been read.
+// give records the codes in the arguments of a call until it is done and its output has been read.
 func (h *hush) give(args any, output *lineLog) (done func()) {
 	var codes [][]byte
 	switch a := args.(type) {
@@ -64,7 +64,7 @@ func (h *hush) give(args any, output *lineLog) (done func()) {
 	}
 }
 
-// hush blanks all codes in a text that this module was given or still holds.
+// hush overwrites in text all codes that this module was given or still holds.
 func (m *Module) hush(text []byte) {
 	m.mu.Lock()
 	for _, code := range m.held {
@@ -78,23 +78,23 @@ func (m *Module) hush(text []byte) {
 	}
 }
 
-// A dump has so many bytes in a line.
+// dumped is the number of bytes in a line of a hex dump.
 const dumped = 16
 
-// blank overwrites a code with zeros, and the parts that it has in a dump.
+// blank overwrites a code in text with zeros, including its parts on separate lines of a hex dump.
 func blank(text, code []byte) {
 	if len(code) == 0 {
 		return
 	}
 	blankPart(text, code)
 	for part := range slices.Chunk(code, dumped) {
-		if len(part) > 2 { // less is in every text
+		if len(part) > 2 { // shorter parts occur in any text
 			blankPart(text, part)
 		}
 	}
 }
 
-// blankPart overwrites a part as it is, and in hexadecimal with or without something between the bytes.
+// blankPart overwrites a part in raw form, and in hexadecimal with or without separators.
 func blankPart(text, code []byte) {
 	overwrite(text, text, code)
 	digits := hex.EncodeToString(code)
@@ -114,7 +114,7 @@ func blankPart(text, code []byte) {
 	}
 }
 
-// overwrite puts zeros into text wherever code is in seen, which is as long.
+// overwrite zeroes text wherever code occurs in seen, which has the same length.
 func overwrite(text, seen, code []byte) {
 	for at := 0; ; at += len(code) {
 		i := bytes.Index(seen[at:], code)
@@ -126,8 +126,8 @@ func overwrite(text, seen, code []byte) {
 	}
 }
 
-// mostHex is how long a code can be in the text of a module.
+// mostHex is the maximum length of a code in a module's output.
 const mostHex = 6 * MaxCode
 
-// blanked is what stands in the place of a code.
+// blanked matches a code that was overwritten.
 var blanked = regexp.MustCompile("\x00+")

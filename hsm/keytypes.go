@@ -12,7 +12,7 @@ type foreignType struct {
 	why  string // %s is the name
 }
 
-// Why keys stay on their token.
+// Reasons why keys cannot be copied.
 const (
 	whyStateful   = "a copy of an %s key would use its one-time signatures again, which allows forgery"
 	whyUnknown    = "Keyferry cannot identify or test %s keys" + backUpYourself
@@ -25,7 +25,7 @@ const (
 // NumberedMLDSA is the Key.Type of an ML-DSA key whose parameter set is unknown. Programs before protocol 4 give it to all of them.
 const NumberedMLDSA = "0x4A"
 
-// foreignTypes are by Key.Type, which stays a number because it is part of the fingerprint of such keys.
+// foreignTypes is indexed by Key.Type, which stays a number because it is part of the fingerprint of such keys.
 var foreignTypes = map[string]foreignType{
 	"0x1": {"DSA", whyUnknown}, "0x2": {"Diffie-Hellman", whyUnknown}, "0x4": {"X9.42 Diffie-Hellman", whyUnknown}, "0x30": {"GOST R 34.10", whyUnknown},
 	"0x46": {"HSS/LMS", whyStateful}, "0x47": {"XMSS", whyStateful}, "0x48": {"XMSS-MT", whyStateful},
@@ -45,7 +45,7 @@ func (k Key) foreign() (foreignType, bool) {
 	return t, named
 }
 
-// Unsupported says why no private key of this type can be copied, however it was created. It is empty for other keys.
+// Unsupported returns why no private key of this type can be copied, however it was created. It is empty for other keys.
 func (k Key) Unsupported() string {
 	t, named := k.foreign()
 	switch {
@@ -58,7 +58,7 @@ func (k Key) Unsupported() string {
 	return ""
 }
 
-// NameType is the type in the fingerprint of a key that only its names identify. It does not change when this program learns a type.
+// NameType returns the type in the fingerprint of a key that only its names identify. It stays the same when support for a type is added.
 func (k Key) NameType() string {
 	if pubkey.IsMLDSA(k.Type) {
 		return NumberedMLDSA

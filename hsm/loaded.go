@@ -10,7 +10,7 @@ import (
 // A TPM has room for three loaded objects, also through the kernel's resource manager, and needs some of it for the parent of all
 // keys. Its module loads each key that is used, and unloads it only when it ends. So it is restarted before another key is used.
 
-// loaded is what the child of a module with Quirks.KeepsLoaded has loaded.
+// loaded tracks the key that the child of a module with Quirks.KeepsLoaded has loaded.
 type loaded struct {
 	mu  sync.Mutex // held during a call that loads a key: a TPM does one thing at a time anyway
 	in  *process
@@ -31,7 +31,7 @@ func (m *Module) unload(ctx context.Context) error {
 	return m.Restart(ctx)
 }
 
-// makeRoom notes that a key is about to be loaded or, without a public key, created. The caller holds m.loaded.mu.
+// makeRoom records that a key is about to be loaded or, without a public key, created. The caller holds m.loaded.mu.
 func (m *Module) makeRoom(ctx context.Context, public []byte) error {
 	if public == nil || !bytes.Equal(m.loaded.key, public) {
 		if err := m.unload(ctx); err != nil {
@@ -42,7 +42,7 @@ func (m *Module) makeRoom(ctx context.Context, public []byte) error {
 	return nil
 }
 
-// withLoaded runs f with a key, for which others may have to make room.
+// withLoaded runs f with a key, after unloading another one if necessary.
 func (t *Token) withLoaded(ctx context.Context, key Key, f func(Ref) ([]byte, error)) ([]byte, error) {
 	if !t.Profile().KeepsLoaded {
 		return f(key.Ref)

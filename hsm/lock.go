@@ -7,19 +7,19 @@ import (
 	"slices"
 )
 
-// A Lock says how the backup key is opened: the P-521 pair for which the keys in backups are wrapped. Its private half is made
-// and opened inside HSMs only, and stands here in boxes, each of which takes some shares. A Lock holds no secret, so it may be
-// stored and shown.
+// A Lock protects the backup key: the P-521 pair for which the keys in backups are wrapped. Its private half is created and
+// opened only inside HSMs, and is stored here in boxes, each of which needs certain shares. A Lock holds no secret, so it may
+// be stored and shown.
 type Lock struct {
 	Public []byte  `json:"public"` // uncompressed point of the backup key
 	Need   int     `json:"need"`   // how many shares open it
 	Shares []Share `json:"shares"`
-	Boxes  []Box   `json:"boxes"` // one for each group of so many shares
+	Boxes  []Box   `json:"boxes"` // one for each combination of Need shares
 }
 
-// A Share is a random AES-256 key, locked for one or more holders: who has any of their keys can give it.
+// A Share is a random AES-256 key, encrypted for one or more holders. The key of any holder opens it.
 type Share struct {
-	Check   []byte   `json:"check"` // tells this share from another, and a damaged one
+	Check   []byte   `json:"check"` // distinguishes this share from other and damaged ones
 	Holders []Holder `json:"holders"`
 }
 
@@ -39,7 +39,7 @@ type Box struct {
 // MaxShares bounds the shares of a lock: with nine there are at most 126 boxes.
 const MaxShares = 9
 
-// Check refuses a lock that MakeLock cannot have made, before a module sees any of it.
+// Check refuses a lock that MakeLock cannot have created, before a module sees any of it.
 func (l Lock) Check() error {
 	bad := func(format string, a ...any) error {
 		return &Error{Code: BadInput, Object: "backup key", Detail: fmt.Sprintf(format, a...)}
@@ -74,7 +74,7 @@ func (l Lock) Check() error {
 	return nil
 }
 
-// Groups lists all ways to take m of n shares.
+// Groups returns all combinations of m of n shares.
 func Groups(n, m int) [][]int {
 	var all [][]int
 	var add func(group []int, from int)
@@ -91,8 +91,8 @@ func Groups(n, m int) [][]int {
 	return all
 }
 
-// MakeLock makes a backup key inside the token, and locks it so that any need of the holders open it again; each is given by
-// the public point of its key. Every box is opened once before it counts. Nothing stays on the token.
+// MakeLock creates a backup key inside the token, and locks it so that any need holders can open it. Each holder is given by
+// the public point of its key. Every box is opened once as a check. Nothing stays on the token.
 func (t *Token) MakeLock(ctx context.Context, need int, holders [][]byte, copies ...Copy) (Lock, error) {
 	l, err := once[Lock](ctx, t.module, OpMakeLock, MakeLockArgs{t.Serial, need, holders, copies}, batchDeadline)
 	if err == nil {
@@ -110,7 +110,7 @@ type Copy struct {
 // An Opening is a lock that is being opened in a token.
 type Opening struct {
 	Receiver []byte // the point for which holders wrap their shares
-	About    []byte // what it is opened for, as the holders were told: see Ask
+	About    []byte // the purpose, as shown to the holders: see Ask
 
 	lock    Lock
 	lease   *lease
@@ -134,18 +134,18 @@ func (t *Token) OpenLock(ctx context.Context, lock Lock) (*Opening, error) {
 	return &Opening{Receiver: r.Ephemeral, lock: lock, lease: l, session: r.Session}, nil
 }
 
-// Ask is what the holder of a share has to know to give it.
+// Ask returns the request for the holder of a share.
 func (o *Opening) Ask(share int) Ask {
 	return Ask{Public: o.lock.Public, Share: share, Check: o.lock.Shares[share].Check, Holders: o.lock.Shares[share].Holders, Receiver: o.Receiver, About: o.About}
 }
 
-// Take takes a share that its holder has given. One that is not what the lock says is refused.
+// Take accepts a share from its holder. It refuses one that does not match the lock.
 func (o *Opening) Take(ctx context.Context, share int, g Given) error {
 	_, err := call[Empty](ctx, o.lease, OpTakeShare, TakeShareArgs{o.session, share, g, o.About}, keyDeadline)
 	return err
 }
 
-// Rest lets the module restart while people fetch their cards. The opening is over if it does.
+// Rest allows the module to restart while holders fetch their cards. A restart ends the opening.
 func (o *Opening) Rest() { o.lease.leave() }
 
 // TakeWith takes a share with the private half of its holder's key, a scalar on P-521, which is wiped. The share is opened in
@@ -156,24 +156,23 @@ func (o *Opening) TakeWith(ctx context.Context, share int, scalar []byte) error 
 	return err
 }
 
-// Open opens the box of the shares that were taken, and has the backup key prove that it is the one of the lock. With too few
-// shares it fails with TooFew.
+// Open opens the box of the shares that were taken, and verifies the backup key. With too few shares it fails with TooFew.
 func (o *Opening) Open(ctx context.Context) error {
 	_, err := call[Empty](ctx, o.lease, OpUnlock, EndArgs{o.session}, keyDeadline)
 	return err
 }
 
 // HandOn opens the package key of a package that is addressed to the backup key, and returns it as an export that can be
-// addressed to others, by Scheme or SchemeRSA: what the package holds need not be wrapped again. Envelope.Transport is not used.
+// addressed to others, by Scheme or SchemeRSA, without wrapping the package's keys again. Envelope.Transport is not used.
 func (o *Opening) HandOn(ctx context.Context, e Envelope) (*Export, error) {
 	return handOn(ctx, o.lease, o.session, e)
 }
 
-// Close forgets shares and backup key.
+// Close destroys the shares and the backup key.
 func (o *Opening) Close() { o.lease.end(o.session) }
 
-// Try opens keys that were wrapped under the package key of the export again, as objects of the session, and has each prove
-// itself. So it is certain that a blob is whole before anybody relies on it. Nothing is put on the token.
+// Try unwraps keys that were wrapped under the export's package key as session objects, and verifies each. That proves
+// that a blob is intact before anyone relies on it. Nothing is stored on the token.
 func (e *Export) Try(ctx context.Context, challenge []byte, keys []Incoming) ([]Arrived, error) {
 	return try(ctx, e.lease, e.session, challenge, keys)
 }

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// LockMemory keeps what is in this process's memory, codes among it, out of the swap. The error says why it cannot.
+// LockMemory keeps the memory of this process, which holds codes, out of swap.
 func LockMemory() error {
 	unlimited := liftLimit()
 	if !unlimited && !mayIgnoreLimit() {
@@ -27,8 +27,7 @@ func LockMemory() error {
 
 const liftAdvice = `set LimitMEMLOCK=infinity in its systemd unit, or "ulimit -l unlimited" before it is started`
 
-// liftLimit reports whether all memory can be locked, whatever comes later. Under a limit the process would end when it reaches
-// that.
+// liftLimit reports whether all current and future memory can be locked. Under a limit, the process would end on reaching it.
 func liftLimit() bool {
 	var lim unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_MEMLOCK, &lim); err != nil {
@@ -50,5 +49,5 @@ func mayIgnoreLimit() bool {
 // Swaps reports whether this machine has swap.
 func Swaps() bool {
 	b, err := os.ReadFile("/proc/swaps")
-	return err != nil || strings.Count(string(b), "\n") > 1 // the first line says what the columns are
+	return err != nil || strings.Count(string(b), "\n") > 1 // the first line is a header
 }

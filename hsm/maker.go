@@ -2,8 +2,7 @@ package hsm
 
 import "regexp"
 
-// A Maker is a family of HSMs, with what its users have to know before Keyferry can work with them. It is the part of a
-// Profile that people are shown.
+// A Maker is a family of HSMs, with what its users need to know to use it with Keyferry. It is the visible part of a Profile.
 type Maker struct {
 	Name     string `json:"name"`
 	Measured bool   `json:"measured"`           // Keyferry's own tests run on it
@@ -14,16 +13,16 @@ type Maker struct {
 	Code    string `json:"code,omitempty"`    // what authentication codes look like
 	Named   string `json:"named,omitempty"`   // ByUser or ByKey, where they begin with a name
 	Send    string `json:"send,omitempty"`    // what has to be switched on before private keys can leave, and what that costs
-	Receive string `json:"receive,omitempty"` // the same for keys that come
+	Receive string `json:"receive,omitempty"` // the same for receiving keys
 	Own     string `json:"own,omitempty"`     // how the device itself copies keys
 
 	form *regexp.Regexp // of codes; any when nil
 }
 
-// Takes reports whether a code can be right at all. One that cannot is not tried, because it would count as a wrong one.
+// Takes reports whether a code has a valid format. Other codes are not tried, because they would count as wrong.
 func (m *Maker) Takes(code []byte) bool { return m == nil || m.form == nil || m.form.Match(code) }
 
-// Makers are those of all profiles.
+// Makers returns the makers of all profiles.
 func Makers() []Maker {
 	makers := make([]Maker, len(profiles))
 	for i, p := range profiles {

@@ -11,11 +11,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SecretsPassed is the variable with the name of the file that has Config.Secrets. The child puts them into its environment itself: what
-// it is started with can be read in /proc.
+// SecretsPassed is the variable that names the file with Config.Secrets. The child adds them to its environment itself,
+// because its initial environment can be read in /proc.
 const SecretsPassed = "KEYFERRY_HSM_SECRETS"
 
-// addFiles gives a child files that are on no disk: what a module's configuration has may be secret.
+// addFiles passes in-memory files to a child, because a module's configuration may contain secrets.
 func addFiles(cmd *exec.Cmd, cfg Config) (files []*os.File, err error) {
 	contents := maps.Clone(cfg.Files)
 	if len(cfg.Secrets) > 0 {

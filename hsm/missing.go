@@ -7,19 +7,19 @@ import (
 	"sync/atomic"
 )
 
-// missing is which functions a module lacks, once somebody has asked.
+// missing caches which functions a module lacks.
 type missing struct {
-	mu    sync.Mutex // one asks
+	mu    sync.Mutex // held during the query
 	known atomic.Pointer[[]string]
 }
 
-// KnownToLack is Lacks for those who cannot wait: false where nobody has asked yet.
+// KnownToLack is like Lacks, but does not block. It returns false until the module has been queried.
 func (m *Module) KnownToLack(function string) bool {
 	known := m.lacks.known.Load()
 	return known != nil && slices.Contains(*known, function)
 }
 
-// Lacks reports whether the module has no such function, like C_SetPIN.
+// Lacks reports whether the module lacks a function, such as C_SetPIN.
 func (m *Module) Lacks(ctx context.Context, function string) (bool, error) {
 	m.lacks.mu.Lock()
 	defer m.lacks.mu.Unlock()
@@ -40,7 +40,7 @@ func (m *Module) Lacks(ctx context.Context, function string) (bool, error) {
 	return m.KnownToLack(function), nil
 }
 
-// Lacks reports whether the token's module has no such function.
+// Lacks reports whether the token's module lacks a function.
 func (t *Token) Lacks(ctx context.Context, function string) (bool, error) {
 	return t.module.Lacks(ctx, function)
 }

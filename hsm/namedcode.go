@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// Codes of some HSMs have two parts: a name, which is no secret, and a password.
+// Codes of some HSMs have two parts: a name, which is not secret, and a password.
 const (
 	ByUser = "user" // a user, a colon and the password
 	ByKey  = "key"  // the number of an authentication key in four hexadecimal digits, and its password
 )
 
-// A CodeName is what people are asked for before the password.
+// A CodeName describes the field that users fill in before the password.
 type CodeName struct{ Label, Hint string }
 
 // CodeNames are the names that codes can begin with, by Maker.Named.
@@ -23,7 +23,7 @@ var CodeNames = map[string]CodeName{
 
 var keyNumber = regexp.MustCompile(`^(0[xX])?([0-9A-Fa-f]{1,4})$`)
 
-// NamedCode puts a code together. The password is copied.
+// NamedCode combines a name and a password into a code. The password is copied.
 func NamedCode(named, name string, password []byte) ([]byte, error) {
 	name = strings.TrimSpace(name)
 	switch m := keyNumber.FindStringSubmatch(name); {

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Creates lists the kinds of key pairs that the token can create. That is what the module says of its mechanisms; a policy of the HSM
+// Creates lists the kinds of key pairs that the token can create, according to its mechanisms. A policy of the HSM
 // may still refuse one. Extractable is false for kinds that are known never to leave the token.
 func (t *Token) Creates(ctx context.Context) ([]KeySpec, error) {
 	r, err := once[CreatesReply](ctx, t.module, OpCreates, TokenArgs{t.Serial}, openDeadline)
 	return r.Kinds, err
 }
 
-// KeyRing returns the name of a token that several nodes can reach in a cloud service, and whether the token is such a one. Only
-// its keys tell the name, so that is empty while there are none.
+// KeyRing reports whether the token is a key ring in a cloud service, which several nodes can reach, and returns its name.
+// The name comes from its keys, so it is empty while there are none.
 func (t *Token) KeyRing(ctx context.Context) (name string, is bool, err error) {
 	if t.Profile().Creation != InCloudKMS {
 		return "", false, nil

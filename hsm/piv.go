@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A PIV card has fixed places for keys, and writes to them only for somebody who has its management key. Its module reads the card
+// A PIV card has fixed slots for keys, and writing to them needs its management key. Its module reads the card
 // once, and overwrites a key without asking.
 
 // A PIVSlot is a place for one key and its certificate.
@@ -18,8 +18,7 @@ type PIVSlot struct {
 
 	Key         *Key   // nil if the module lists none
 	Certificate []byte // DER; nil if there is none, or only a placeholder
-	// Contents stands for all that the module shows there, also what it cannot read as a key or a certificate. It is empty if the
-	// module shows nothing.
+	// Contents identifies all objects that the module shows there, even unreadable ones. It is empty if there are none.
 	Contents string
 	Unsure   bool // the module shows nothing, but would not show every key
 }
@@ -38,7 +37,7 @@ func PIVSlotOf(id []byte) string {
 	return fmt.Sprintf("%x", pivSlots[id[0]-1])
 }
 
-// UnfitPIVSlot says why Keyferry creates no key in a slot; it is empty for the others.
+// UnfitPIVSlot returns why Keyferry creates no key in a slot, or "".
 func UnfitPIVSlot(name string) string {
 	switch name {
 	case "9c":
@@ -69,7 +68,7 @@ func PIVCreates(firmware string, spec KeySpec) bool {
 // MaxPIVCertificate is the size of the largest certificate that fits into a slot.
 const MaxPIVCertificate = 3052
 
-// CheckManagementKey refuses what cannot be a management key. The module would try anything short as the PIN, and count it as wrong.
+// CheckManagementKey refuses a malformed management key. The module would try anything short as the PIN, and count it as wrong.
 func CheckManagementKey(key []byte) error {
 	raw, err := hex.AppendDecode(nil, key)
 	defer clear(raw)
@@ -97,7 +96,7 @@ func (t *Token) GenerateInPIVSlot(ctx context.Context, slot PIVSlot, spec KeySpe
 	return t.writePIV(ctx, PIVWriteArgs{ID: slot.ID, Contents: slot.Contents, Spec: spec}, managementKey)
 }
 
-// StoreInPIVSlot puts a certificate for the key of a slot in place of the one that is there.
+// StoreInPIVSlot replaces the certificate for the key of a slot.
 func (t *Token) StoreInPIVSlot(ctx context.Context, slot PIVSlot, certificate, managementKey []byte) error {
 	if n := len(certificate); n == 0 || n > MaxPIVCertificate {
 		return &Error{Code: BadInput, Detail: fmt.Sprintf("the certificate has %d bytes, and a PIV slot takes %d", n, MaxPIVCertificate)}

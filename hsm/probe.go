@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A Probe is what can be found out about a module without changing anything. It has no serial numbers, labels or paths, so that
+// A Probe holds the results of a read-only examination of a module. It has no serial numbers, labels or paths, so that
 // its owner can send it to others.
 type Probe struct {
 	Manufacturer string        `json:"manufacturer"`
@@ -19,7 +19,7 @@ type Probe struct {
 	Missing      []string      `json:"missing_functions"`
 	Tokens       []ProbedToken `json:"tokens"`
 	Findings     []Finding     `json:"findings"`
-	Tried        []Ability     `json:"tried,omitempty"`  // on a token that somebody has named
+	Tried        []Ability     `json:"tried,omitempty"`  // on a token that the user has named
 	Source       string        `json:"source,omitempty"` // of what is known about the device beforehand
 
 	profile Profile
@@ -42,7 +42,7 @@ type ProbedToken struct {
 	Mechanisms   []string `json:"mechanisms"` // numbers in hexadecimal, in order
 }
 
-// A Finding is something that people want to do, and whether this module can.
+// A Finding is a capability, and whether this module has it.
 type Finding struct {
 	What   string `json:"what"`
 	Answer string `json:"answer"` // Works, Fails or Unknown
@@ -56,7 +56,7 @@ const (
 	Unknown = "not known"
 )
 
-// Probe asks a module what it has, in a child of its own. It opens no token and makes none.
+// Probe queries the capabilities of a module in a separate child. It neither opens nor creates a token.
 func (m *Module) Probe(ctx context.Context) (Probe, error) {
 	l, end, err := m.apart(ctx)
 	if err != nil {
@@ -70,7 +70,7 @@ func (m *Module) Probe(ctx context.Context) (Probe, error) {
 	return r.probe(), nil
 }
 
-// probe leaves out what tells whose module it is.
+// probe converts the reply, and omits everything that identifies the module's owner.
 func (r ProbeReply) probe() Probe {
 	i := r.Info
 	p := Probe{Manufacturer: i.Manufacturer, Description: i.Description, Version: i.Version, Cryptoki: i.Cryptoki, Maker: MakerOf(i), Missing: append([]string{}, r.Missing...), Tokens: []ProbedToken{}}
@@ -96,7 +96,7 @@ func (r ProbeReply) probe() Probe {
 	return p
 }
 
-// Try adds what a self-test has found out.
+// Try adds the results of a self-test.
 func (p *Probe) Try(tried []Ability) {
 	p.Tried = tried
 	p.judge()
@@ -104,7 +104,7 @@ func (p *Probe) Try(tried []Ability) {
 
 type numbered struct{ number, name string }
 
-// The mechanisms that copying keys takes besides one for RFC 5649: the first one, and then either the others or RSA-OAEP.
+// The mechanisms that copying keys needs besides one for RFC 5649: the first one, and then either the others or RSA-OAEP.
 var (
 	packageKeys = numbered{"0x1080", "CKM_AES_KEY_GEN"}
 	agreement   = []numbered{{"0x1040", "CKM_EC_KEY_PAIR_GEN"}, {"0x1050", "CKM_ECDH1_DERIVE"}, {"0x1105", "CKM_AES_CBC_ENCRYPT_DATA"}}
@@ -121,7 +121,7 @@ var Wrappings = []uint{
 	0x210A,     // CKM_AES_KEY_WRAP_PAD
 }
 
-// judge says what works.
+// judge derives the findings.
 func (p *Probe) judge() {
 	maker := p.profile.Maker
 	used := slices.ContainsFunc(p.Tokens, func(t ProbedToken) bool { return !t.Empty })
@@ -155,7 +155,7 @@ func (p *Probe) judge() {
 	p.judgeCache(add)
 }
 
-// judgeKeys says what is special about creating keys and certificates.
+// judgeKeys adds the findings on creating keys and certificates.
 func (p *Probe) judgeKeys(add func(string, string, ...string)) {
 	piv := p.profile.Creation == InPIVSlot
 	const stay = "They can be neither copied nor backed up."
@@ -178,7 +178,7 @@ func (p *Probe) judgeKeys(add func(string, string, ...string)) {
 
 func sentence(s string) string { return strings.ToUpper(s[:1]) + s[1:] + "." }
 
-// judgeCache says whether keys are noticed that other programs create while the module runs.
+// judgeCache adds whether keys are noticed that other programs create while the module runs.
 func (p *Probe) judgeCache(add func(string, string, ...string)) {
 	const what = "Notice new keys of other programs"
 	switch p.profile.cache {
@@ -193,7 +193,7 @@ func (p *Probe) judgeCache(add func(string, string, ...string)) {
 	}
 }
 
-// judgeIdentity says whether a node can keep its own keys here.
+// judgeIdentity adds whether a node can keep its own keys here.
 func (p *Probe) judgeIdentity(add func(string, string, ...string)) {
 	const what, otherwise = "Hold the identity of a node", "Name another module, such as SoftHSM, as admin_module in the configuration."
 	i := slices.IndexFunc(p.Tried, func(a Ability) bool { return a.Name == HoldIdentity })
@@ -209,7 +209,7 @@ func (p *Probe) judgeIdentity(add func(string, string, ...string)) {
 	}
 }
 
-// need answers by the functions that something takes.
+// need adds a finding that depends on whether the module has some functions.
 func (p *Probe) need(add func(string, string, ...string), what, otherwise string, functions ...string) {
 	if m := p.lacks(functions...); m != "" {
 		add(what, Fails, m, otherwise)
@@ -226,7 +226,7 @@ func (p *Probe) lacks(functions ...string) string {
 	return "The module has no " + strings.Join(missing, " and no ") + "."
 }
 
-// judgeTravel says whether keys can leave and come.
+// judgeTravel adds whether keys can be sent and received.
 func (p *Probe) judgeTravel(add func(string, string, ...string), maker Maker) {
 	unlisted := p.unlisted()
 	for _, way := range []struct{ what, function, only, switched string }{
@@ -256,7 +256,7 @@ func (p *Probe) judgeTravel(add func(string, string, ...string), maker Maker) {
 	}
 }
 
-// Travels is why no private key can be sent, or received, as a self-test has found; empty where one kind can.
+// Travels returns why no private key can be sent, or received, according to a self-test. It is empty if any kind can.
 func Travels(tested []Ability, way string) (why string) {
 	hasScheme := len(SchemesOf(tested, way)) > 0
 	for _, a := range tested {
@@ -278,7 +278,7 @@ func isSchemeTest(a Ability) bool {
 	return a.Name == AgreeInside || a.Name == WrapForRSA || a.Name == WrapWhole
 }
 
-// base is why keys cannot travel at all in one direction, of whatever kind they are.
+// base returns why no keys of any kind can be copied in one direction.
 func base(tested []Ability, way string) string {
 	if len(SchemesOf(tested, way)) > 0 {
 		return ""
@@ -292,7 +292,7 @@ func base(tested []Ability, way string) string {
 	return strings.Join(why, " ")
 }
 
-// unlisted says which mechanisms no token lists; nothing where one lists all that is needed.
+// unlisted names the required mechanisms that no token lists. It returns "" if one token lists all that is needed.
 func (p *Probe) unlisted() (why string) {
 	for _, t := range p.Tokens {
 		lists := func(m numbered) bool { return slices.Contains(t.Mechanisms, m.number) }

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// A Profile is all that Keyferry knows of a family of devices before it has tested one. Other code asks the profile, and never
-// goes by the name of a module. That of an unknown module has no name, and expects what PKCS#11 3.0 says.
+// A Profile describes a family of devices before any test. Other code consults the profile, and never the name of a module.
+// The profile of an unknown module has no name, and assumes PKCS#11 3.0.
 type Profile struct {
 	Maker
 	Source string // where the facts are from
@@ -21,7 +21,7 @@ type Profile struct {
 	cache  caching
 	before *revision
 	advice map[uint]string // Error.Advice by CK_RV
-	words  []string        // in lower case; one of them is in what its modules or tokens say of themselves
+	words  []string        // in lower case; one of them occurs in the description of its modules or tokens
 }
 
 // Quirks are the ways in which the maker's own module differs from the standard.
@@ -34,17 +34,17 @@ type Quirks struct {
 	// Copies is true where C_CopyObject puts a session object of any class on the token. In SoftHSM
 	// that writes the object's file once and whole, where C_UnwrapKey to the token writes it thirty times.
 	Copies bool
-	// Fills is true where secret values are filled up with zeros to a multiple of 8 bytes before they are wrapped.
+	// Fills is true where secret values are padded with zeros to a multiple of 8 bytes before they are wrapped.
 	Fills bool
 	// Overlooks is true where a process that writes does not see what others wrote just before.
 	Overlooks bool
 	// NoDates is true where a private object with CKA_START_DATE or CKA_END_DATE cannot be read back.
 	NoDates bool
-	// NoUsages is true where private keys and public key objects get the usages that the module thinks right.
+	// NoUsages is true where the module chooses the usages of private keys and public key objects.
 	NoUsages bool
 	// NoMechanisms is true where keys cannot be restricted to some mechanisms.
 	NoMechanisms bool
-	// NoSeal is true where CKA_EXTRACTABLE=false is shown and not enforced: such keys are wrapped all the same.
+	// NoSeal is true where CKA_EXTRACTABLE=false is shown but not enforced: such keys can still be wrapped.
 	NoSeal bool
 	// NoData is true where no data object can be put on a token.
 	NoData bool
@@ -75,14 +75,14 @@ type Quirks struct {
 	NoP521 bool
 	// KeepsLoaded is true where the device has room for few keys at a time, and the module unloads none.
 	KeepsLoaded bool
-	// Creation is how the module wants to be asked for a key pair.
+	// Creation is the way in which the module creates key pairs.
 	Creation Creation
 	// NoOwnKeys is true where Keyferry creates no key for itself, not even for a test: it would be of no use, and would take a
-	// PIV slot, cost money or stay for good.
+	// PIV slot, cost money or be impossible to delete.
 	NoOwnKeys bool
 	// NoCertificates is true where the token's user cannot store certificates.
 	NoCertificates bool
-	// Placeholder begins the issuer's common name in certificates that the module makes up for keys that have none.
+	// Placeholder begins the issuer's common name in certificates that the module generates for keys that have none.
 	Placeholder string
 	// NoDestroy says why keys cannot be destroyed, and what to do instead; empty where they can.
 	NoDestroy string
@@ -98,13 +98,13 @@ const (
 	InCloudKMS                 // from a label and an algorithm, to which the key is then limited; the service chooses the ID
 )
 
-// A revision is how versions of a module before some version differ.
+// A revision describes how a module differs before a certain version.
 type revision struct {
 	version string
 	change  func(*Quirks)
 }
 
-// caching is whether a module hides what other programs change after it was initialized.
+// caching says whether a module hides changes that other programs make after it was initialized.
 type caching int
 
 const (
@@ -117,7 +117,7 @@ const (
 // OnCard reports whether the tokens are smart cards, whose login a second process could end.
 func (p Profile) OnCard() bool { return p.cache == cachesOnCard }
 
-// ProfileOf finds the profile of a module by what it and its tokens say of themselves.
+// ProfileOf returns the profile that matches the descriptions of a module and its tokens.
 func ProfileOf(i Info) Profile {
 	var found Profile
 	for _, p := range profiles {
@@ -158,7 +158,7 @@ func (p Profile) fits(texts ...string) bool {
 	return slices.ContainsFunc(p.words, func(word string) bool { return strings.Contains(text, word) })
 }
 
-// olderThan compares versions as Info and TokenInfo have them. One that cannot be read is the oldest.
+// olderThan compares versions in the format of Info and TokenInfo. A malformed version is the oldest.
 func olderThan(version, other string) bool {
 	var a, b [2]int
 	fmt.Sscanf(version, "%d.%d", &a[0], &a[1])
@@ -166,7 +166,7 @@ func olderThan(version, other string) bool {
 	return slices.Compare(a[:], b[:]) < 0
 }
 
-// Profile is that of the module; the zero Profile before its first child has started. It does not wait.
+// Profile returns the module's profile, or the zero Profile before its first child has started. It does not block.
 func (m *Module) Profile() Profile {
 	if p := m.profile.Load(); p != nil {
 		return *p
@@ -174,12 +174,12 @@ func (m *Module) Profile() Profile {
 	return Profile{}
 }
 
-// learnProfile notes the profile of the module. It stays known while a device is unplugged.
+// learnProfile records the profile of the module, which stays known while a device is unplugged.
 func (m *Module) learnProfile(i Info) {
 	if p := ProfileOf(i); p.Name != "" || m.profile.Load() == nil {
 		m.profile.Store(&p)
 	}
 }
 
-// Profile is that of the token's module.
+// Profile returns the profile of the token's module.
 func (t *Token) Profile() Profile { return t.module.Profile() }

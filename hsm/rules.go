@@ -8,8 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Rules are what guards an object besides CKA_SENSITIVE and CKA_EXTRACTABLE: attributes that are true unless somebody
-// wanted them false.
+// Rules is the set of protective attributes besides CKA_SENSITIVE and CKA_EXTRACTABLE that were changed from true to false.
 type Rules uint8
 
 // The single rules.
@@ -49,7 +48,7 @@ next:
 	return r, nil
 }
 
-// Stored is how a public key object is kept beside its private key. Programs may give it names and dates of its own.
+// Stored holds the attributes of a private key's public key object. Programs may give it its own names and dates.
 type Stored struct {
 	ID         []byte
 	Label      string
@@ -58,8 +57,8 @@ type Stored struct {
 	Rules      Rules
 }
 
-// Shown is a label as people read it: bytes that are no text, and characters that cannot be seen, are written as \x00 and
-// \u200b. Labels are any bytes to PKCS#11, and some programs end them with zeros.
+// Shown returns a label for display: invalid UTF-8 and invisible characters are escaped as \x00 and \u200b.
+// PKCS#11 allows any bytes in labels, and some programs end them with zeros.
 func Shown(label string) string {
 	if plain(label) {
 		return label
@@ -86,7 +85,7 @@ func plain(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !visible(r) })
 }
 
-// visible reports whether a character can be in a line of text: joiners, too, which some scripts need.
+// visible reports whether a character may appear in a line of text. That includes joiners, which some scripts need.
 func visible(r rune) bool {
 	return unicode.IsPrint(r) || r == '\u200c' || r == '\u200d'
 }

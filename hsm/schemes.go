@@ -2,7 +2,7 @@ package hsm
 
 import "slices"
 
-// A scheme is how keys are wrapped for the way: an AES-256 package key wraps each key by RFC 5649, and the scheme says how the
+// A scheme defines how keys are wrapped in transit: an AES-256 package key wraps each key by RFC 5649, and the scheme says how the
 // package key is wrapped for each receiver. See DESIGN.md.
 const (
 	// Scheme wraps the package key under a key that ECDH gives (P-521, ephemeral key of the source, static transport key of the
@@ -10,18 +10,18 @@ const (
 	Scheme = "ecdh-p521+aes-cbc-kdf+rfc5649"
 	// SchemeRSA wraps it for the receiver's RSA key by RSA-OAEP with SHA-256. It is for HSMs that cannot derive such a key.
 	SchemeRSA = "rsa-oaep-sha256+rfc5649"
-	// SchemeWhole is SchemeRSA with a package key of its own for each key, which CKM_RSA_AES_KEY_WRAP makes. It is for HSMs that
+	// SchemeWhole is SchemeRSA with a separate package key for each key, which CKM_RSA_AES_KEY_WRAP creates. It is for HSMs that
 	// wrap keys in no other way, and for one receiver. Every HSM that receives by SchemeRSA can open it.
 	SchemeWhole = "rsa-aes-key-wrap"
 )
 
-// Temporary is the CKA_ID and label of what is on a token for a moment, because that has no session objects.
+// Temporary is the CKA_ID and label of temporary objects on a token that has no session objects.
 const Temporary = "keyferry:temporary"
 
-// Schemes are all of them, the one to prefer first.
+// Schemes returns all schemes in order of preference.
 func Schemes() []string { return []string{Scheme, SchemeRSA, SchemeWhole} }
 
-// TransportScheme is the scheme that a receiver states its transport key for.
+// TransportScheme returns the scheme for which a receiver publishes its transport key.
 func TransportScheme(scheme string) string {
 	if scheme == SchemeWhole {
 		return SchemeRSA
@@ -35,14 +35,14 @@ var schemeTests = map[string]map[string][]string{
 	OnlyReceive: {Scheme: {AgreeInside}, SchemeRSA: {WrapForRSA, WrapWhole}, SchemeWhole: {WrapForRSA, WrapWhole}},
 }
 
-// Names of tests for what a scheme takes.
+// Names of the self-tests that schemes depend on.
 const (
 	AgreeInside = "agree on keys inside the token"
 	WrapForRSA  = "wrap by RSA-OAEP with SHA-256"
 	WrapWhole   = "wrap by RSA and AES in one step"
 )
 
-// SchemesOf are the schemes that a token can use in one direction, OnlySend or OnlyReceive, as a self-test has found.
+// SchemesOf returns the schemes that a token can use in one direction, OnlySend or OnlyReceive, according to a self-test.
 func SchemesOf(tested []Ability, way string) []string {
 	return slices.DeleteFunc(Schemes(), func(scheme string) bool {
 		return !slices.ContainsFunc(tested, func(a Ability) bool {
@@ -51,7 +51,7 @@ func SchemesOf(tested []Ability, way string) []string {
 	})
 }
 
-// CommonScheme is the first scheme by which one token can send and another can receive; empty where there is none.
+// CommonScheme returns the first scheme by which one token can send and another can receive, or "".
 func CommonScheme(sends, receives []string) string {
 	for _, scheme := range Schemes() {
 		if slices.Contains(sends, scheme) && slices.Contains(receives, scheme) {

@@ -12,19 +12,19 @@ import (
 	"fmt"
 )
 
-// What the holder of a share does, without an HSM: with a smart card, or with a key that the recovery code gives.
+// This file has the holder's side of a share, which needs no HSM: it uses a smart card, or a key derived from the recovery code.
 
 type (
-	// Ask is what the holder of a share has to know to give it.
+	// Ask is a request to the holder of a share.
 	Ask struct {
 		Public   []byte // of the backup key
 		Share    int
 		Check    []byte
 		Holders  []Holder
 		Receiver []byte // P-521 point of the HSM that asks
-		About    []byte // what it is asked for: a share that is given for one purpose opens for no other
+		About    []byte // the purpose: a share that is given for one purpose opens for no other
 	}
-	// Given is a share on its way to that HSM.
+	// Given is a share, wrapped for that HSM.
 	Given struct {
 		Ephemeral []byte // P-521 point
 		Wrapped   []byte // RFC 5649
@@ -88,17 +88,17 @@ func (a Ask) give(key ecdh.KeyExchanger, h Holder) (g Given, err error) {
 
 // Contexts bind each derived key to its one use.
 
-// HolderContext is of the key that locks a share for a holder.
+// HolderContext returns the context of the key that wraps a share for a holder.
 func HolderContext(public []byte, share int, h Holder) []byte {
 	return lockContext("holder", public, []byte{byte(share)}, h.Point, h.Ephemeral)
 }
 
-// GivenContext is of the key under which a share comes to an HSM.
+// GivenContext returns the context of the key that wraps a share for an HSM.
 func GivenContext(public []byte, share int, receiver, ephemeral, about []byte) []byte {
 	return lockContext("given", public, []byte{byte(share)}, receiver, ephemeral, about)
 }
 
-// BoxContext is of the key for one layer of a box.
+// BoxContext returns the context of the key for one layer of a box.
 func BoxContext(public []byte, group []int, layer int) []byte {
 	var shares []byte
 	for _, i := range group {
@@ -107,7 +107,7 @@ func BoxContext(public []byte, group []int, layer int) []byte {
 	return lockContext("box", public, shares, []byte{byte(layer)})
 }
 
-// CheckContext is of the key that makes a check value.
+// CheckContext returns the context of the key that computes a check value.
 func CheckContext() []byte { return lockContext("check") }
 
 func lockContext(use string, parts ...[]byte) []byte {
@@ -132,14 +132,14 @@ func PointOn(b []byte) (*ecdh.PublicKey, error) {
 func SubKey(key, context []byte) []byte {
 	block, err := aes.NewCipher(key[len(key)-shareSize:])
 	if err != nil {
-		panic(err) // 32 bytes always make a key
+		panic(err) // 32 bytes are always a valid key
 	}
 	out := make([]byte, shareSize)
 	cipher.NewCBCEncrypter(block, make([]byte, aes.BlockSize)).CryptBlocks(out, context)
 	return out
 }
 
-// CheckOf is the check value of a key: a block of zeros, encrypted under a key that is derived from it.
+// CheckOf returns the check value of a key: a block of zeros, encrypted under a key that is derived from it.
 func CheckOf(key []byte) []byte {
 	sub := SubKey(key, CheckContext())
 	defer clear(sub)
@@ -152,7 +152,7 @@ func CheckOf(key []byte) []byte {
 	return out
 }
 
-// kwpHead begins what RFC 5649 wraps: its constant and the length of a share.
+// kwpHead is the initial value of RFC 5649: its constant and the length of a share.
 var kwpHead = []byte{0xa6, 0x59, 0x59, 0xa6, 0, 0, 0, shareSize}
 
 // wrapShare is RFC 5649 for a key of 32 bytes.

@@ -35,7 +35,7 @@ func (k Key) Allows(m Mechanism) bool {
 // Module returns the module of the token.
 func (t *Token) Module() *Module { return t.module }
 
-// Sign returns a signature as PKCS#11 has it. The caller verifies it, because the key's handle may now refer to another key.
+// Sign returns a signature in the format of PKCS#11. The caller must verify it, because the key's handle may now refer to another key.
 func (t *Token) Sign(ctx context.Context, key Key, m Method, data []byte) ([]byte, error) {
 	signature, err := t.withLoaded(ctx, key, func(ref Ref) ([]byte, error) { return t.sign(ctx, ref, m, data) })
 	if CodeOf(err) == Device && t.Profile().RSADecrypts && key.Type == pubkey.RSA && key.Usage&UseDecrypt == 0 {

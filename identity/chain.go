@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// ReadCertificate reads a file with a certificate of ours; see DecodeChain.
+// ReadCertificate reads a file with a Keyferry certificate; see DecodeChain.
 func ReadCertificate(path string) (*x509.Certificate, error) {
 	chain, err := ReadChain(path)
 	if err != nil {
@@ -26,7 +26,7 @@ func ReadOwner(path string) (*x509.Certificate, error) {
 	return chain[len(chain)-1], nil
 }
 
-// ReadChain reads a file with one certificate of ours, or two; see DecodeChain.
+// ReadChain reads a file with one or two Keyferry certificates; see DecodeChain.
 func ReadChain(path string) ([]*x509.Certificate, error) {
 	b, err := readFile(path)
 	if err != nil {
@@ -39,8 +39,8 @@ func ReadChain(path string) ([]*x509.Certificate, error) {
 	return chain, nil
 }
 
-// DecodeChain reads one certificate, or two, where the second is the owner's who signed the first. Longer chains are
-// none of ours. The file may be any that Certificates reads.
+// DecodeChain reads one certificate, optionally followed by that of the owner who signed it. Longer chains are refused.
+// The file may have any format that Certificates reads.
 func DecodeChain(file []byte) ([]*x509.Certificate, error) {
 	if len(file) > maxFile {
 		return nil, errors.New("the file is too large for certificates")

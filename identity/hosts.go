@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// An identity key certifies its node's TLS certificate. Browsers that trust the owner believe that, so an identity
-// certificate says for which hosts it holds (name constraints, RFC 5280, section 4.2.1.10): those that the request names.
+// An identity key certifies its node's TLS certificate, and browsers that trust the owner accept that. So an identity
+// certificate is limited to the hosts that its request names (name constraints, RFC 5280, section 4.2.1.10).
 
 const (
 	maxHosts = 16
@@ -25,8 +25,7 @@ const (
 var (
 	hostPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*$`)
 
-	// A request names hosts in this attribute (unstructuredAddress, RFC 2985) and not as an extension, which owners of
-	// before refuse.
+	// A request names hosts in this attribute (unstructuredAddress, RFC 2985), because earlier releases refuse extensions.
 	oidAddress         = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 8}
 	oidECDSAWithSHA512 = asn1.ObjectIdentifier{1, 2, 840, 10045, 4, 3, 4}
 )
@@ -36,7 +35,7 @@ func IsHost(h string) bool {
 	return net.ParseIP(h) != nil || len(h) <= maxHost && hostPattern.MatchString(h)
 }
 
-// requestInfo is what the key signs of a request (RFC 2986, section 4.1).
+// requestInfo is the signed part of a request (RFC 2986, section 4.1).
 type requestInfo struct {
 	Version    int
 	Subject    asn1.RawValue
@@ -49,7 +48,7 @@ type addresses struct {
 	Hosts []string `asn1:"set"`
 }
 
-// requestWith makes a request that names hosts. The library makes none with such an attribute.
+// requestWith creates a request that names hosts. crypto/x509 cannot create one with this attribute.
 func requestWith(subject pkix.Name, identity crypto.Signer, hosts []string) ([]byte, error) {
 	name, err := asn1.Marshal(subject.ToRDNSequence())
 	if err != nil {
@@ -79,7 +78,7 @@ func requestWith(subject pkix.Name, identity crypto.Signer, hosts []string) ([]b
 	}{asn1.RawValue{FullBytes: info}, pkix.AlgorithmIdentifier{Algorithm: oidECDSAWithSHA512}, asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}})
 }
 
-// RequestedHosts are the hosts that a request names; none in those of older programs and of devices without a node.
+// RequestedHosts returns the hosts that a request names. Requests of older programs and of devices without a node have none.
 func RequestedHosts(r *x509.CertificateRequest) ([]string, error) {
 	var info requestInfo
 	if _, err := asn1.Unmarshal(r.RawTBSCertificateRequest, &info); err != nil {
@@ -106,7 +105,7 @@ func RequestedHosts(r *x509.CertificateRequest) ([]string, error) {
 	return hosts, nil
 }
 
-// limit lets an identity certificate vouch for these hosts only. Without any it has no limits.
+// limit constrains an identity certificate to these hosts. Without any, it has no constraints.
 func limit(t *x509.Certificate, hosts []string) {
 	if len(hosts) == 0 {
 		return
@@ -128,7 +127,7 @@ func limit(t *x509.Certificate, hosts []string) {
 	}
 }
 
-// alone is the range that has one address.
+// alone returns the range that contains only ip.
 func alone(ip net.IP) *net.IPNet {
 	if v4 := ip.To4(); v4 != nil {
 		return &net.IPNet{IP: v4, Mask: net.CIDRMask(32, 32)}
@@ -136,13 +135,13 @@ func alone(ip net.IP) *net.IPNet {
 	return &net.IPNet{IP: ip, Mask: net.CIDRMask(128, 128)}
 }
 
-// Limited reports whether an identity certificate holds for certain hosts only. Those without limits are from older
-// programs, or for devices that are no node.
+// Limited reports whether an identity certificate is valid for certain hosts only. Those without limits are from older
+// programs, or for devices that are not nodes.
 func Limited(pic *x509.Certificate) bool {
 	return len(pic.PermittedDNSDomains)+len(pic.PermittedIPRanges)+len(pic.ExcludedDNSDomains)+len(pic.ExcludedIPRanges) > 0
 }
 
-// Hosts are those that an identity certificate holds for, if it is Limited, in order.
+// Hosts returns the hosts for which a Limited identity certificate is valid, sorted.
 func Hosts(pic *x509.Certificate) []string {
 	hosts := slices.Clone(pic.PermittedDNSDomains)
 	for _, r := range pic.PermittedIPRanges {
@@ -152,7 +151,7 @@ func Hosts(pic *x509.Certificate) []string {
 	return slices.DeleteFunc(hosts, func(h string) bool { return h == "invalid" })
 }
 
-// Permits reports whether an identity certificate holds for a host.
+// Permits reports whether an identity certificate is valid for a host.
 func Permits(pic *x509.Certificate, host string) bool {
 	if !Limited(pic) {
 		return true
@@ -163,8 +162,7 @@ func Permits(pic *x509.Certificate, host string) bool {
 	return IsHost(host) && slices.ContainsFunc(pic.PermittedDNSDomains, func(d string) bool { return strings.EqualFold(d, host) })
 }
 
-// Covers reports whether a TLS certificate holds under an identity certificate for the key that signed it, as far as
-// names go.
+// Covers reports whether the names of a TLS certificate satisfy the constraints of its issuer's identity certificate.
 func Covers(pic, leaf *x509.Certificate) bool {
 	if !Limited(pic) {
 		return true

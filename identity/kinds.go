@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/certs"
 )
 
-// How the content of some structures begins in DER.
+// The first bytes of the content of some DER structures.
 var (
 	beginsPKCS7  = []byte{0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x07} // an object identifier below pkcs-7
 	beginsPKCS12 = []byte{0x02, 0x01, 0x03, 0x30}                                     // version 3 and a sequence (RFC 7292)
@@ -52,7 +52,7 @@ func sortOut(b *pem.Block) ([]*pem.Block, error) {
 }
 
 func kindOf(b *pem.Block) string {
-	if _, err := certs.Parse(b.Bytes); err == nil { // also one that crypto/x509 refuses, which its reader says
+	if _, err := certs.Parse(b.Bytes); err == nil { // including one that crypto/x509 refuses; its parser reports that later
 		return typeCertificate
 	}
 	if _, err := x509.ParseCertificateRequest(b.Bytes); err == nil {
@@ -71,7 +71,7 @@ func kindOf(b *pem.Block) string {
 	if _, err := asn1.Unmarshal(b.Bytes, &encrypted); err == nil {
 		return "ENCRYPTED " + typePrivateKey
 	}
-	if strings.HasSuffix(b.Type, typeRequest) { // damaged, which its reader says
+	if strings.HasSuffix(b.Type, typeRequest) { // damaged; its parser reports that later
 		return typeRequest
 	}
 	return b.Type

@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// MadeBy checks that the owner key of poc has signed c, at whatever time.
+// MadeBy checks that the owner key of poc has signed c, regardless of validity periods.
 func MadeBy(c, poc *x509.Certificate) error {
 	if !bytes.Equal(c.RawIssuer, poc.RawSubject) {
 		return fmt.Errorf("it was issued by %q", c.Issuer)

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/sys/files"
 )
 
-// What files are asked for, as PEM labels it (RFC 7468).
+// PEM labels of the objects that can be requested (RFC 7468).
 const (
 	typeCertificate = "CERTIFICATE"
 	typeRequest     = "CERTIFICATE REQUEST"
@@ -28,12 +28,12 @@ var errEmpty = errors.New("the file is empty")
 // ErrPKCS12 means that a file is in PKCS #12, which this package does not open.
 var ErrPKCS12 = errors.New("this is a PKCS #12 file, which contains a private key: export only the certificate")
 
-// Text is a text file in UTF-8 with line feeds, without a byte-order mark. Editors on Windows add one, or write UTF-16,
-// which is told by the mark or by the zero byte in its first character.
+// Text converts a text file to UTF-8 with line feeds and without a byte-order mark. Editors on Windows add one, or write
+// UTF-16, which is detected by the mark or by the zero byte in its first character.
 func Text(b []byte) ([]byte, error) { return files.Text(b) }
 
-// Certificates reads the certificates in a file as people save it: PEM with text around it, DER or PKCS #7, of one or
-// several. Each stands before its issuer. A file with a private key is refused, so that nobody gets used to sending one.
+// Certificates parses the certificates in a file: PEM with text around it, DER or PKCS #7. It returns each before its
+// issuer. A file with a private key is refused, so that users do not get used to sending one.
 func Certificates(b []byte) ([]*x509.Certificate, error) {
 	found, err := only(typeCertificate, b)
 	if err != nil {
@@ -53,8 +53,7 @@ func Certificates(b []byte) ([]*x509.Certificate, error) {
 // CertificatesDER is Certificates without reading or ordering them, so it also finds those that crypto/x509 refuses.
 func CertificatesDER(b []byte) ([][]byte, error) { return only(typeCertificate, b) }
 
-// PEM is a file as people save it in the plain PEM that crypto/tls reads, keys included. What is in no known form is returned
-// as it is.
+// PEM converts a file to the plain PEM that crypto/tls reads, keys included. A file in an unknown format is returned unchanged.
 func PEM(b []byte) []byte {
 	found, _ := Objects(b)
 	if len(found) == 0 {
@@ -69,7 +68,7 @@ func PEM(b []byte) []byte {
 	return out.Bytes()
 }
 
-// only finds the objects of one kind in a file. Requests, lists and parameters beside them do no harm; private keys do.
+// only returns the objects of one kind in a file. It ignores requests, lists and parameters, and refuses private keys.
 func only(want string, b []byte) ([][]byte, error) {
 	found, err := Objects(b)
 	if err != nil {
@@ -101,7 +100,7 @@ func only(want string, b []byte) ([][]byte, error) {
 	return nil, fmt.Errorf("this is not a %s in PEM, DER or PKCS #7", strings.ToLower(want))
 }
 
-// remedies are what to do about a file of another kind.
+// remedies has the advice for a file of another kind.
 var remedies = map[string]string{
 	typeRequest:     ": use the file that you got back when the request was signed",
 	typeCertificate: ": use the file that was created to be signed (.csr)",
@@ -125,7 +124,7 @@ var (
 	pemMarks  = strings.NewReplacer("=3D", "=", `\n`, "\n", "\u00a0", " ", "\u200b", "")
 )
 
-// Objects finds what is in a file as people save it, labelled by what it is. With an error come those that can be read.
+// Objects returns the objects in a file, labeled by their content. With an error, it also returns those that it could read.
 func Objects(b []byte) ([]*pem.Block, error) {
 	if isDER(b) {
 		return inDER(b)
@@ -153,14 +152,14 @@ func Objects(b []byte) ([]*pem.Block, error) {
 	return list, errors.Join(errs...)
 }
 
-// foreign are files that people take for certificates, by how they begin.
+// foreign lists the formats that users mistake for certificates, by their first bytes.
 var foreign = []struct{ begins, says string }{
 	{"\xfe\xed\xfe\xed", "this is a Java keystore: export only the certificate, with \"keytool -exportcert\""},
 	{"PK\x03\x04", "this is a ZIP archive: extract the certificate from it"},
 	{"<", "this is a web page or XML, not a certificate: download the file again"},
 }
 
-// withoutLabel reads text that has no "-----BEGIN": DER in base64, or nothing of ours.
+// withoutLabel parses text that has no "-----BEGIN", which can only be DER in base64.
 func withoutLabel(text []byte) ([]*pem.Block, error) {
 	text = bytes.TrimSpace(text)
 	if len(text) == 0 {
@@ -178,17 +177,17 @@ func withoutLabel(text []byte) ([]*pem.Block, error) {
 	return inDER(der)
 }
 
-// isDER tells binary files from text that begins with "0".
+// isDER distinguishes binary files from text that begins with "0".
 func isDER(b []byte) bool {
 	return len(b) > 2 && b[0] == 0x30 && (b[1] >= 0x80 || b[2] == asn1.TagInteger)
 }
 
-// inDER reads a binary file, also of several objects one after the other.
+// inDER parses a binary file of one or more concatenated objects.
 func inDER(b []byte) (list []*pem.Block, err error) {
 	for len(b) > 0 {
 		var one asn1.RawValue
 		rest, err := []byte(nil), error(nil)
-		if b[1] == 0x80 { // BER, of a length that only its end tells
+		if b[1] == 0x80 { // BER with an indefinite length
 			one.FullBytes = b
 		} else if rest, err = asn1.Unmarshal(b, &one); err != nil {
 			return nil, errors.New("the file is damaged or cut off: copy it again, as a binary file")

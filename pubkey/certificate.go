@@ -8,11 +8,11 @@ import (
 
 var oidPSS = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 1, 10}
 
-// Names are what PKCS#11 programs find an X.509 certificate by, in DER.
+// Names holds the fields by which PKCS#11 programs find an X.509 certificate, in DER.
 type Names struct{ Subject, Issuer, Serial []byte }
 
-// certificate is the beginning of RFC 5280, section 4.1; what follows is left out. crypto/x509 refuses many a certificate
-// of old authorities, for example one with a negative serial number; this reads them.
+// certificate has the leading fields of RFC 5280, section 4.1. It parses certificates of old CAs that crypto/x509
+// refuses, such as those with a negative serial number.
 type certificate struct {
 	TBS struct {
 		Version                                      int `asn1:"optional,explicit,default:0,tag:0"`
@@ -58,7 +58,7 @@ func OfInfo(der []byte) (*Key, error) {
 	return Parse(public)
 }
 
-// uncompressed is a point with both coordinates (SEC 1, section 2.3.4).
+// uncompressed returns a point with both coordinates (SEC 1, section 2.3.4).
 func uncompressed(curve string, point []byte) []byte {
 	c, known := curves[curve]
 	if !known || len(point) != 1+(c.Params().BitSize+7)/8 || point[0]&^1 != 2 {

@@ -17,7 +17,7 @@ import (
 	"github.com/ProtonMail/go-crypto/brainpool"
 )
 
-// A curve has one object identifier. Its hash is that of the JWS algorithm for it (RFC 7518, RFC 8812), or what has its size.
+// A curve has one object identifier. Its hash is that of its JWS algorithm (RFC 7518, RFC 8812), or one that matches its size.
 type curve struct {
 	elliptic.Curve
 	oid  []byte // DER
@@ -46,13 +46,13 @@ func oid(id ...int) []byte {
 	return der
 }
 
-// Curves are the names of the curves that EC keys can be on, in order.
+// Curves returns the names of the supported curves for EC keys, sorted.
 func Curves() []string { return slices.Sorted(maps.Keys(curves)) }
 
-// Params is the object identifier of a curve in DER, as CKA_EC_PARAMS has it; nil where the curve is unknown.
+// Params returns the object identifier of a curve in DER, as in CKA_EC_PARAMS, or nil if the curve is unknown.
 func Params(curve string) []byte { return bytes.Clone(curves[curve].oid) }
 
-// Hash is what a message is hashed with that is signed on a curve.
+// Hash returns the hash function for signatures on a curve.
 func Hash(curve string) crypto.Hash { return curves[curve].hash }
 
 // CurveOf names the curve of CKA_EC_PARAMS: an object identifier, a name, or all its parameters, as old programs write
@@ -100,8 +100,8 @@ func parseParameters(der []byte) (p parameters, err error) {
 	return p, err
 }
 
-// are reports whether the parameters name a known curve, by its field, order and base point. Whoever changes the rest gets a
-// key that proves nothing, since signatures are verified on the known curve.
+// are reports whether the parameters match a known curve by field, order and base point. A key with other changes proves
+// nothing, since signatures are verified on the known curve.
 func (p parameters) are(c *elliptic.CurveParams) bool {
 	var prime *big.Int
 	if _, err := asn1.Unmarshal(p.Field.Prime.FullBytes, &prime); err != nil || prime.Cmp(c.P) != 0 || p.Order.Cmp(c.N) != 0 {
@@ -111,8 +111,8 @@ func (p parameters) are(c *elliptic.CurveParams) bool {
 	return len(p.Base) > size && bytes.Equal(p.Base[1:1+size], c.Gx.FillBytes(make([]byte, size)))
 }
 
-// bare takes a point out of the OCTET STRING that CKA_EC_POINT is (PKCS#11 2.40, 2.3.3). Some modules give it without, and
-// such a point may begin like an OCTET STRING of another length: so the size decides.
+// bare extracts a point from the OCTET STRING in CKA_EC_POINT (PKCS#11 2.40, 2.3.3). Some modules return the raw point,
+// which may begin like an OCTET STRING of another length, so the size decides.
 func bare(point []byte, size int) []byte {
 	var inner []byte
 	if len(point) == size {
@@ -124,7 +124,7 @@ func bare(point []byte, size int) []byte {
 	return point
 }
 
-// NewEC makes a key of CKA_EC_PARAMS and CKA_EC_POINT.
+// NewEC creates a key from CKA_EC_PARAMS and CKA_EC_POINT.
 func NewEC(params, point []byte) (*Key, error) {
 	name := CurveOf(params)
 	if name == "" {
@@ -145,7 +145,7 @@ func NewEC(params, point []byte) (*Key, error) {
 	return &Key{Type: EC, Curve: name, ec: &ecdsa.PublicKey{Curve: c.Curve, X: x, Y: y}, point: bytes.Clone(point)}, nil
 }
 
-// NewEdwards makes an Ed25519 or X25519 key of CKA_EC_PARAMS and CKA_EC_POINT.
+// NewEdwards creates an Ed25519 or X25519 key from CKA_EC_PARAMS and CKA_EC_POINT.
 func NewEdwards(params, point []byte) (*Key, error) {
 	if typ := EdwardsOf(params); typ != "" {
 		return newOctets(typ, bare(point, ed25519.PublicKeySize))
@@ -157,7 +157,7 @@ func NewEdwards(params, point []byte) (*Key, error) {
 // (RFC 8410) or a name. It is empty where the curve is unknown.
 func EdwardsOf(params []byte) string {
 	var name string
-	asn1.UnmarshalWithParams(params, &name, "printable") // it stays empty where they are no name
+	asn1.UnmarshalWithParams(params, &name, "printable") // name stays empty if params is not a name
 	switch {
 	case name == "edwards25519", bytes.Equal(params, oid(oidEd25519...)):
 		return Ed25519

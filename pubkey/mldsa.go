@@ -49,7 +49,7 @@ func MLDSAOf(oid string) string {
 	return ""
 }
 
-// NewMLDSA makes a key of its type and the CKA_VALUE of its public key object.
+// NewMLDSA creates a key from its type and the CKA_VALUE of its public key object.
 func NewMLDSA(typ string, value []byte) (*Key, error) {
 	set, known := mldsaSets[typ]
 	if !known {

@@ -7,15 +7,14 @@ import (
 	"math/big"
 )
 
-// A Partner is a key that is made to agree on one secret with a private key, which shows by that which it is. It protects
-// nothing, and is not for anything else.
+// A Partner is a temporary key for identifying a private key by key agreement. It protects nothing, and must have no other use.
 type Partner struct {
 	curve  string
 	secret []byte
 	x      *ecdh.PrivateKey // on Curve25519
 }
 
-// NewPartner makes a key on a curve, or of the type X25519; nil where neither is known.
+// NewPartner creates a key on a curve, or of the type X25519. It returns nil for an unknown name.
 func NewPartner(curve string) *Partner {
 	if curve == X25519 {
 		key, err := ecdh.X25519().GenerateKey(rand.Reader)
@@ -35,7 +34,7 @@ func NewPartner(curve string) *Partner {
 	return &Partner{curve: curve, secret: n.Add(n, big.NewInt(1)).Bytes()}
 }
 
-// Point is the public half, as CKM_ECDH1_DERIVE takes it.
+// Point returns the public half, as CKM_ECDH1_DERIVE takes it.
 func (p *Partner) Point() []byte {
 	if p.x != nil {
 		return p.x.PublicKey().Bytes()
@@ -46,7 +45,7 @@ func (p *Partner) Point() []byte {
 	return append(append([]byte{4}, x.FillBytes(make([]byte, size))...), y.FillBytes(make([]byte, size))...)
 }
 
-// Secret is what both agree on where k is the other's public key, without zeros in front: modules differ in those.
+// Secret returns the shared secret with the public key k, without leading zeros: modules differ in those.
 func (p *Partner) Secret(k *Key) []byte {
 	var secret []byte
 	switch {
@@ -62,5 +61,5 @@ func (p *Partner) Secret(k *Key) []byte {
 	return Trim(secret)
 }
 
-// Trim takes away the zeros in front of a secret.
+// Trim removes the leading zeros of a secret.
 func Trim(secret []byte) []byte { return bytes.TrimLeft(secret, "\x00") }

@@ -1,5 +1,5 @@
-// Package pubkey knows the public keys that HSMs hold: it reads them from the attributes of PKCS#11 objects and from
-// certificates, gives each one encoding, and verifies their signatures. crypto/x509 does so for most; here are also
+// Package pubkey handles the public keys that HSMs hold: it reads them from the attributes of PKCS#11 objects and from
+// certificates, gives each one encoding, and verifies their signatures. Beyond what crypto/x509 supports, it has
 // P-224, secp256k1 and Brainpool curves, explicit curve parameters, RSA keys with large exponents, and ML-DSA.
 package pubkey
 
@@ -50,8 +50,7 @@ var (
 
 type rsaNumbers struct{ N, E *big.Int }
 
-// ErrForm means that a public key is not in its one encoding: were a second one let through, the same key could have two
-// fingerprints.
+// ErrForm means that a public key is not in its canonical encoding. A second encoding would give one key two fingerprints.
 var ErrForm = errors.New("the public key is not in its canonical DER form")
 
 // Parse reads a SubjectPublicKeyInfo.
@@ -89,7 +88,7 @@ func Parse(der []byte) (*Key, error) {
 	return k, nil
 }
 
-// NewRSA makes a key of CKA_MODULUS and CKA_PUBLIC_EXPONENT.
+// NewRSA creates a key from CKA_MODULUS and CKA_PUBLIC_EXPONENT.
 func NewRSA(modulus, exponent []byte) (*Key, error) {
 	return newRSA(new(big.Int).SetBytes(modulus), new(big.Int).SetBytes(exponent))
 }
@@ -101,7 +100,7 @@ func newRSA(n, e *big.Int) (*Key, error) {
 	return &Key{Type: RSA, Bits: n.BitLen(), modulus: n, exponent: e}, nil
 }
 
-// NewOctets makes an Ed25519 or X25519 key of its 32 bytes.
+// newOctets creates an Ed25519 or X25519 key from its 32 bytes.
 func newOctets(typ string, point []byte) (*Key, error) {
 	if len(point) != ed25519.PublicKeySize {
 		return nil, fmt.Errorf("an %s key of %d bytes", typ, len(point))
@@ -109,7 +108,7 @@ func newOctets(typ string, point []byte) (*Key, error) {
 	return &Key{Type: typ, point: bytes.Clone(point)}, nil
 }
 
-// DER is the key as a SubjectPublicKeyInfo, always in the same form.
+// DER returns the key as a canonical SubjectPublicKeyInfo.
 func (k *Key) DER() []byte {
 	var s spki
 	content := k.point
@@ -131,10 +130,10 @@ func (k *Key) DER() []byte {
 	return der
 }
 
-// Numbers are the modulus and the exponent of an RSA key, as PKCS#11 objects have them.
+// Numbers returns the modulus and the exponent of an RSA key, as in PKCS#11 objects.
 func (k *Key) Numbers() (modulus, exponent []byte) { return k.modulus.Bytes(), k.exponent.Bytes() }
 
-// Point is the encoded point of a key on a curve, or the value of an ML-DSA key.
+// Point returns the encoded point of a key on a curve, or the value of an ML-DSA key.
 func (k *Key) Point() []byte { return k.point }
 
 // LargeExponent reports whether an RSA key has an exponent that crypto/rsa refuses.

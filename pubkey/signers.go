@@ -2,8 +2,8 @@ package pubkey
 
 import "math/big"
 
-// Signers computes the EC keys that verify a signature of a digest: two, of which one has signed (SEC 1, section 4.1.6). So
-// the signer is looked up among thousands of keys, and not tried with each.
+// Signers recovers the two EC keys that verify a signature of a digest, one of which has signed (SEC 1, section 4.1.6). So
+// the signer can be looked up among thousands of keys without trying each.
 //
 // The section also has keys for an r that was reduced by the order of the curve, which no signature will ever show.
 func Signers(curve string, digest, signature []byte) []*Key {
@@ -44,8 +44,8 @@ func Signers(curve string, digest, signature []byte) []*Key {
 	return keys
 }
 
-// y is that of one of the two points with an x, nil where there is none. The points of a curve solve y² = x³ + ax + b, and
-// two of them tell a and b, which not every implementation does.
+// y returns the y of one of the two points with an x, or nil if there is none. The points of a curve solve y² = x³ + ax + b.
+// Not every implementation exposes a and b, so they are derived from two points.
 func (c curve) y(x *big.Int) *big.Int {
 	p := c.Params()
 	rest := func(x, y *big.Int) *big.Int { // ax + b

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/crypto/cryptobyte/asn1"
 )
 
-// A Use is what a certificate says that its key is for. Where it says nothing, the key may be for anything else.
+// A Use is the purpose that a certificate states for its key. The zero Use means any other purpose.
 type Use struct {
 	CA   bool // it certifies others (basicConstraints)
 	OCSP bool // it signs OCSP responses (extendedKeyUsage)

@@ -14,7 +14,7 @@ import (
 // digestInfo is the DER before a SHA-256 digest in a signature by RSASSA-PKCS1-v1_5 (RFC 8017, section 9.2).
 var digestInfo = []byte{0x30, 0x31, 0x30, 0x0d, 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x02, 0x01, 0x05, 0x00, 0x04, 0x20}
 
-// Input is what an HSM signs so that Verify accepts the signature of a message: its digest, with RSA in a DigestInfo, and
+// Input returns what an HSM must sign for Verify to accept the signature of a message: its digest, with RSA in a DigestInfo, and
 // with Ed25519 and ML-DSA the message itself.
 func (k *Key) Input(message []byte) []byte {
 	switch k.Type {

@@ -15,7 +15,7 @@ func SignBackup(manifest []byte, signer crypto.Signer) (string, error) {
 	return protected + ".." + value, nil
 }
 
-// VerifyBackup checks what SignBackup made.
+// VerifyBackup verifies a signature by SignBackup.
 func VerifyBackup(jws string, manifest []byte, key *ecdsa.PublicKey) error {
 	protected, value, ok := strings.Cut(jws, "..")
 	if !ok {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Drill is what happened to the keys of a backup when they were opened inside an HSM and not restored. Signed by the identity key of
-// the node whose HSM it was.
+// Drill is the result of opening the keys of a backup inside an HSM without restoring them. It is signed by the identity
+// key of that HSM's node.
 type Drill struct {
 	Cluster string        `json:"cluster"`
 	Node    string        `json:"node"`
@@ -26,7 +26,7 @@ type DrilledBackup struct {
 	Created time.Time `json:"created"`
 }
 
-// DrillResult is what happened to one key.
+// DrillResult is the result for one key.
 type DrillResult string
 
 const (

@@ -16,10 +16,10 @@ import (
 // curves are those of new keys, the best first. Not every card has all.
 var curves = []asn1.ObjectIdentifier{{1, 3, 132, 0, 34}, {1, 2, 840, 10045, 3, 1, 7}} // P-384, P-256
 
-// keyLabel names keys that Prepare makes.
+// keyLabel is the label of the keys that Prepare creates.
 const keyLabel = "Keyferry"
 
-// Prepare makes a key on the card that can agree on secrets, and tries it once.
+// Prepare creates a key for key agreement on the card, and tests it once.
 func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
 	id := make([]byte, 8)
 	rand.Read(id)
@@ -56,7 +56,7 @@ func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
 	return made[i], r.Use(c, made[i], pin, try)
 }
 
-// try has the key agree on a secret with a fresh one.
+// try tests the key by a key agreement with a new one.
 func try(key ecdh.KeyExchanger) error {
 	fresh, err := key.Curve().GenerateKey(rand.Reader)
 	if err != nil {

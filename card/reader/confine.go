@@ -34,7 +34,7 @@ func Confine(readers []string) error {
 	return os.Setenv("OPENSC_CONF", fmt.Sprint("/proc/self/fd/", fd))
 }
 
-// openSCSettings is the file that OpenSC would read. It needs none.
+// openSCSettings returns the configuration that OpenSC would read. That file is optional.
 func openSCSettings() string {
 	paths := []string{"/etc/opensc/opensc.conf", "/etc/opensc.conf"}
 	if path, ok := os.LookupEnv("OPENSC_CONF"); ok {

@@ -31,7 +31,7 @@ const (
 	Failed      Code = "failed"        // anything else
 )
 
-// An Error is a failure in words for people, at a terminal or on a page.
+// An Error is a failure with a message for users, at a terminal or on a page.
 type Error struct {
 	Code    Code   `json:"code"`
 	Message string `json:"message"`
@@ -85,7 +85,7 @@ func (c Card) removed(cause error) *Error {
 	return &Error{Removed, fmt.Sprintf("card %s was removed, or does not answer: insert it and try again", c.Name()), cause}
 }
 
-// Interrupted is the error of a change of the PIN whose result is not known. The advice is safe because a change begins with a
+// Interrupted returns the error for a change of the PIN whose result is unknown. The advice is safe because a change begins with a
 // login, which restores all tries.
 func (c Card) Interrupted() *Error {
 	return Errorf(Uncertain, "the change was interrupted, so card %s has either its old PIN or the new one. Keep both. "+

@@ -53,7 +53,7 @@ func (r *Reader) initialize() error {
 	return r.call(func(path *C.char) C.ulong { return C.initialize(path) })
 }
 
-// setPINAtPad has the PIN pad ask for both PINs. OpenSC refuses empty strings as too short.
+// setPINAtPad makes the PIN pad ask for both PINs. OpenSC refuses empty strings as too short.
 func (r *Reader) setPINAtPad(s pkcs11.SessionHandle) error {
 	return r.call(func(path *C.char) C.ulong { return C.set_pin(path, C.ulong(s)) })
 }

@@ -95,7 +95,7 @@ func withPCSC(load C.int, f func(pcsc)) error {
 	return nil
 }
 
-// serviceError says why a library that uses pcscd cannot have found any reader.
+// serviceError returns why a library that uses pcscd cannot have found any reader.
 func serviceError() error { return withPCSC(0, func(pcsc) {}) }
 
 func noService(result C.long) error {
@@ -105,7 +105,7 @@ func noService(result C.long) error {
 	return Errorf(NoService, `the smart card service pcscd does not answer: install the package pcscd, and run "systemctl start pcscd.socket"`)
 }
 
-// reset has the card forget that its PIN was entered. C_Logout of OpenSC before 0.24 leaves a PIV card open to every program, and
+// reset makes the card forget that its PIN was entered. C_Logout of OpenSC before 0.24 leaves a PIV card open to every program, and
 // to the next person at a PIN pad. A card that cannot be reset is usually gone, which has the same effect.
 func (c Card) reset() {
 	c.inReader(func(p pcsc, reader *C.char) { C.pcsc_reset(p.lib, p.context, reader) })

@@ -25,7 +25,7 @@ type Reader struct {
 	path string
 }
 
-// A Card is one that is in a reader now.
+// A Card is a smart card that is in a reader.
 type Card struct {
 	Label  string `json:"label"`
 	Serial string `json:"serial"`
@@ -35,7 +35,7 @@ type Card struct {
 
 	Reader     string `json:"reader"`               // name of the reader
 	Tries      Tries  `json:"tries,omitempty"`      // of its PIN
-	Count      int    `json:"triesLeft,omitempty"`  // the number of these, if the card tells it
+	Count      int    `json:"triesLeft,omitempty"`  // the number of tries left, if the card reports it
 	PINPad     bool   `json:"pinPad,omitempty"`     // the reader takes the PIN itself, if it is given an empty one
 	Software   bool   `json:"software,omitempty"`   // it is a file, and protects no better than a passphrase
 	Unreadable bool   `json:"unreadable,omitempty"` // only Reader and State are certain
@@ -66,7 +66,7 @@ func Load(path string) (*Reader, error) {
 	return r, nil
 }
 
-// Close ends the library.
+// Close unloads the library.
 func (r *Reader) Close() {
 	_ = r.ctx.Finalize() // the program ends anyway
 	r.ctx.Destroy()
@@ -184,7 +184,7 @@ func (r *Reader) session(c Card, write bool, f func(pkcs11.SessionHandle) error)
 	return c.failed(f(s))
 }
 
-// Name is how people know the card.
+// Name returns the display name of the card.
 func (c Card) Name() string {
 	if c.Label == "" {
 		return cmp.Or(c.Serial, "in "+c.Reader)
@@ -219,7 +219,7 @@ func (r *Reader) keys(s pkcs11.SessionHandle) ([]Key, error) {
 	return list, nil
 }
 
-// value is an attribute, or nil where the card does not have it.
+// value returns an attribute, or nil if the card does not have it.
 func (r *Reader) value(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, a uint) []byte {
 	v, err := r.ctx.GetAttributeValue(s, o, []*pkcs11.Attribute{pkcs11.NewAttribute(a, nil)})
 	if err != nil || len(v) == 0 {
@@ -243,7 +243,7 @@ func (r *Reader) find(s pkcs11.SessionHandle, template ...*pkcs11.Attribute) ([]
 	}
 }
 
-// use logs in with the first of the PINs. One that the card might not survive is not tried.
+// use logs in with the first of the PINs, and calls f. It does not try a PIN that could lock the card.
 func (r *Reader) use(c Card, write bool, f func(pkcs11.SessionHandle) error, pins ...[]byte) error {
 	if c.PINPad {
 		c.reset() // or OpenSC would not ask for the PIN of a card that another program has left open
@@ -280,7 +280,7 @@ func (r *Reader) present(c Card) bool {
 	return err == nil && slices.Contains(slots, c.slot)
 }
 
-// noticeRemoval is how long pcscd may take to notice that a card is gone.
+// noticeRemoval is the longest time that pcscd takes to notice that a card is gone.
 const noticeRemoval = 500 * time.Millisecond
 
 // explain asks the card what an error does not say: how many tries are left, and whether it is still there.
@@ -297,7 +297,7 @@ func (r *Reader) explain(c Card, err error) error {
 	return err
 }
 
-// mayTry looks at the card as it is now: somebody may have replaced it, or tried another PIN. The session ends with the card.
+// mayTry checks the current state of the card, which may have been replaced or given another PIN. The session ends with the card.
 func (r *Reader) mayTry(c Card, s pkcs11.SessionHandle, pins [][]byte) error {
 	var now Card
 	var err error
@@ -382,8 +382,7 @@ func (e *exchanger) ECDH(with *ecdh.PublicKey) ([]byte, error) {
 	return v[0].Value, nil
 }
 
-// ForBackups is the key of a card that people mean when they name none: the only one, or the only one that is said to agree on
-// secrets.
+// ForBackups returns the default key of a card: its only key, or the only one that is marked for key agreement.
 func (c Card) ForBackups() (Key, error) {
 	derive := slices.DeleteFunc(slices.Clone(c.Keys), func(k Key) bool { return !k.Derives })
 	switch {

@@ -6,7 +6,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Tries is what a card reports about the remaining tries of its PIN. PKCS#11 has flags for that, and no number.
+// Tries is a card's report on the remaining tries of its PIN. PKCS#11 has only flags for that, and no number.
 type Tries string
 
 // The values of Tries.
@@ -73,7 +73,7 @@ func (t Tries) afterWrongPIN() string {
 	return "Too many wrong PINs lock it, and most cards allow three in a row"
 }
 
-// barred says why no PIN may be tried. The last try is never used: only its holder can know that they are right.
+// barred returns why no PIN may be tried. The last try is never used: only the holder can know that a PIN is right.
 func barred(flags uint) (code Code, why string) {
 	switch tries := triesOf(flags); {
 	case tries == TriesNone:

@@ -14,7 +14,7 @@ import (
 	"syscall"
 )
 
-// DialError says that no connection to a node came about, so nothing was sent to it.
+// DialError reports that no connection to a node was established, so nothing was sent to it.
 type DialError struct {
 	Node    string // "" for a member that a joining node dials
 	Address string // "" when it is not known
@@ -31,7 +31,7 @@ func (e *DialError) Error() string {
 	return fmt.Sprintf("node %q cannot be reached at %s: %s", e.Node, e.Address, e.cause())
 }
 
-// cause says what the errors of the network mean.
+// cause explains the network error.
 func (e *DialError) cause() string {
 	_, unresolved := errors.AsType[*net.DNSError](e.Err)
 	timeout, _ := errors.AsType[net.Error](e.Err)
@@ -52,7 +52,7 @@ func (e *DialError) cause() string {
 
 func (e *DialError) Unwrap() error { return e.Err }
 
-// dial connects to a node and makes sure that it is that node.
+// dial connects to a node and verifies its identity.
 func (l *Link) dial(ctx context.Context, node, proto string) (net.Conn, error) {
 	address, err := l.cfg.Address(node)
 	if err != nil {
@@ -82,7 +82,7 @@ func (l *Link) dial(ctx context.Context, node, proto string) (net.Conn, error) {
 	return c, nil
 }
 
-// showed remembers which identity key this node has shown on a connection.
+// showed records which identity key this node has presented on a connection.
 func (l *Link) showed(c *conn, own *tls.Certificate) error {
 	if own == nil || len(own.Certificate) < 2 {
 		return nil // the other side will refuse it
@@ -98,7 +98,7 @@ func (l *Link) showed(c *conn, own *tls.Certificate) error {
 	return nil
 }
 
-// clientConfig makes the configuration of one connection. The handshake fills in p, and what this node shows.
+// clientConfig returns the configuration for one connection. The handshake fills in p, and own with this node's certificate.
 func (l *Link) clientConfig(node, proto string, p *peer, own **tls.Certificate) *tls.Config {
 	if proto != protoJoin {
 		proto = inGeneration(proto, l.cfg.Generation())
@@ -127,7 +127,6 @@ func (l *Link) clientConfig(node, proto string, p *peer, own **tls.Certificate) 
 	}
 }
 
-// newClient makes a client for requests to other nodes.
 func newClient(t http.RoundTripper) *http.Client {
 	return &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -135,7 +134,6 @@ func newClient(t http.RoundTripper) *http.Client {
 	}
 }
 
-// transport makes connections for proto.
 func (l *Link) transport(proto string) *http.Transport {
 	return &http.Transport{
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
@@ -155,8 +153,8 @@ func (l *Link) transport(proto string) *http.Transport {
 	}
 }
 
-// renewable is a transport that can be replaced by a new one. What the old one has under way ends there; it keeps no
-// connection after that, since nobody asks it for another.
+// renewable is a transport that can be replaced. Running requests finish on the old one, which then keeps no connection
+// because it gets no further requests.
 type renewable struct {
 	make      func() *http.Transport
 	now, last atomic.Pointer[http.Transport]
@@ -174,7 +172,7 @@ func (r *renewable) RoundTrip(q *http.Request) (*http.Response, error) {
 	return r.now.Load().RoundTrip(q)
 }
 
-// CloseIdleConnections is what http.Client looks for.
+// CloseIdleConnections is called by http.Client.
 func (r *renewable) CloseIdleConnections() { r.now.Load().CloseIdleConnections() }
 
 func (r *renewable) renew() {

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// JoinClient returns a client for the join handler of the member at address ("host:port"), whatever the host of a URL. verify
-// is that of DialMember.
+// JoinClient returns a client for the join handler of the member at address ("host:port"). It ignores the host of a URL.
+// For verify, see DialMember.
 func JoinClient(address string, verify func([sha256.Size]byte) error) *http.Client {
 	return &http.Client{
 		Timeout:       joinTimeout,

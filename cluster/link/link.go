@@ -19,8 +19,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What a connection is for, told by ALPN (RFC 7301). There is no HTTP/2: nodes exchange few requests, and
-// a connection more costs less than a second protocol to defend.
+// The protocols of a connection, negotiated by ALPN (RFC 7301). There is no HTTP/2: nodes exchange few requests, and
+// another connection costs less than a second protocol to defend.
 const (
 	protoRaft  = "keyferry-raft/1"
 	protoWatch = "keyferry-watch/1"
@@ -28,8 +28,7 @@ const (
 	protoJoin  = "keyferry-join/1"
 )
 
-// inGeneration is how nodes of one generation of the cluster call a protocol. Before anybody forced a node to rule
-// there is none.
+// inGeneration returns the ALPN name of a protocol in a generation of the cluster. There is none before the first ForceRule.
 func inGeneration(proto, generation string) string {
 	if generation == "" {
 		return proto
@@ -39,23 +38,23 @@ func inGeneration(proto, generation string) string {
 
 const generationMark = " of "
 
-// ErrApart says that two nodes are not of the same generation of the cluster.
+// ErrApart reports that two nodes belong to different generations of the cluster.
 var ErrApart = errors.New("it is of another generation of the cluster: one of the two nodes was left behind when the other side was forced to go on alone")
 
-// Config says who this node is and whom it believes.
+// Config holds the identity of this node, and decides which peers it trusts.
 type Config struct {
 	Cluster string // id of the cluster
 	Node    string // name of this node
 
-	// Owners returns the owner certificates (POC) that are roots of identities now: that of the owner, and while it is
-	// replaced or shortly was, of those after and before it. It is asked for every connection.
+	// Owners returns the owner certificates (POC) that are trusted as roots now: the current one and, during and shortly
+	// after its replacement, the next or previous one. It is called for every connection.
 	Owners func() []*x509.Certificate
 
-	// Certificate returns the leaf that is valid now, followed by the identity certificate. It is asked
+	// Certificate returns the leaf that is valid now, followed by the identity certificate. It is called
 	// for every connection, so a renewed leaf is used from the next one on.
 	Certificate func() (*tls.Certificate, error)
 
-	// Generation returns that of the cluster, as this node knows it: see ForceRule. Nodes of two generations do not
+	// Generation returns the cluster's generation, as this node knows it: see ForceRule. Nodes of two generations do not
 	// connect. nil: the cluster has none.
 	Generation func() string
 
@@ -64,9 +63,9 @@ type Config struct {
 
 	// Admit decides whether a node that proved its name with this identity may connect and be connected
 	// to. It must compare the identity key with the one the node is registered with: any member's
-	// identity key can sign a leaf in the name of another. State.Admits does. A node that joins goes by
-	// the members it was told of until the State says that it is Connected: an older State on the way
-	// there may lack the leader, and would shut it out.
+	// identity key can sign a leaf in the name of another. State.Admits does. A joining node uses the
+	// member list that it was given until the State says that it is Connected: an older State that it
+	// replays may lack the leader, and would shut it out.
 	Admit func(node string, identity *x509.Certificate) error
 
 	Log *slog.Logger // nil: no log
@@ -97,7 +96,7 @@ type Link struct {
 	closed bool
 }
 
-// New makes a link. It can dial at once, and accepts connections with Serve.
+// New returns a Link. It can dial immediately, and accepts connections with Serve.
 func New(cfg Config) *Link {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
@@ -119,8 +118,8 @@ func New(cfg Config) *Link {
 	return l
 }
 
-// Transport is the link as Raft uses it. Its addresses are node names. A link has one at a time: another follows only when
-// the one before was closed, and gets no connection of another generation.
+// Transport returns the link's Raft transport, whose addresses are node names. A link has one at a time: close it before
+// asking for another, which gets no connection of another generation.
 func (l *Link) Transport() Transport {
 	select {
 	case <-l.raft.Load().closed:
@@ -137,11 +136,11 @@ func (l *Link) Transport() Transport {
 // "https://node2/cluster/v1/...". A connection that cannot be made fails with a *DialError.
 func (l *Link) Client() *http.Client { return l.client }
 
-// Stranger returns a client like Client for what a member answers to any node, also to one that is admitted no
-// more. The member proves its identity as always; this node does not.
+// Stranger returns a client like Client for the requests that a member answers for any node, even one that is no longer
+// admitted. The member proves its identity as always; this node does not.
 func (l *Link) Stranger() *http.Client { return l.asks }
 
-// Close ends all connections and waits for what serves them.
+// Close closes all connections and waits for their goroutines.
 func (l *Link) Close() error {
 	l.mu.Lock()
 	l.closed = true
@@ -159,7 +158,7 @@ func (l *Link) Close() error {
 	return nil
 }
 
-// conn is a connection that Close and Recheck know.
+// conn is a connection that Close and Recheck can find.
 type conn struct {
 	net.Conn
 	peer   peer   // zero for a joining node, and for this node itself
@@ -170,20 +169,19 @@ type conn struct {
 	once   sync.Once
 }
 
-// track makes the link responsible for nc.
+// track registers nc for Close and Recheck.
 func (l *Link) track(nc net.Conn, p peer, after func()) *conn {
 	c := &conn{Conn: nc, peer: p, link: l, after: after}
 	l.mu.Lock()
 	l.conns[c] = struct{}{}
 	closed := l.closed
 	l.mu.Unlock()
-	if closed { // Close may have looked before c was there
+	if closed { // Close may have listed the connections before c was added
 		c.Close()
 	}
 	return c
 }
 
-// Close closes the connection.
 func (c *conn) Close() error {
 	c.once.Do(func() {
 		c.link.mu.Lock()
@@ -206,12 +204,12 @@ func (l *Link) open() []*conn {
 	return open
 }
 
-// Renew lets requests that begin from now on use connections that are made from now on, after this node or another
-// has got another identity. Those under way end on the connections that they have.
+// Renew makes later requests use new connections. Call it after this node or another has a new identity. Running
+// requests finish on their connections.
 func (l *Link) Renew() { l.renewing.renew() }
 
-// Outdated counts the connections for requests to others on which this node has shown another identity key than key,
-// by KeyHash. After Renew they become none as requests end.
+// Outdated counts the outgoing request connections on which this node has presented an identity key whose KeyHash is not
+// key. After Renew, the count drops to zero as requests finish.
 func (l *Link) Outdated(key string) (n int) {
 	l.renewing.last.Load().CloseIdleConnections() // a request that began as Renew was called may have left one
 	l.mu.Lock()
@@ -224,13 +222,13 @@ func (l *Link) Outdated(key string) (n int) {
 	return n
 }
 
-// Recheck closes every connection to a node that is not admitted any more, or whose certificate has
-// expired. The link does so within a minute; after a node was removed there is a reason to do so at once.
+// Recheck closes every connection to a node that is no longer admitted, or whose certificate has
+// expired. The link does so within a minute; call Recheck to do it immediately after removing a node.
 func (l *Link) Recheck() { l.recheck(false) }
 
-// recheck with patience keeps a connection for this node's requests until the next call, and gives it no new request. The
-// other node may have replaced its key during a request, and cannot wait for that as it does for its own.
-func (l *Link) recheck(patience bool) {
+// recheck implements Recheck. With grace, it keeps a connection for this node's requests until the next call, and gives it
+// no new request. The other node may have replaced its key during a request, and cannot wait for that as it does for its own.
+func (l *Link) recheck(grace bool) {
 	spared := false
 	for _, c := range l.open() {
 		if c.peer.node == "" {
@@ -239,7 +237,7 @@ func (l *Link) recheck(patience bool) {
 		err := l.stillGood(c.peer)
 		switch {
 		case err == nil:
-		case patience && l.spare(c):
+		case grace && l.spare(c):
 			spared = true
 		default:
 			l.log.Info("a connection between nodes is closed", "node", c.peer.node, "reason", err)

@@ -15,9 +15,8 @@ import (
 	"time"
 )
 
-// Serve accepts connections from ln until Close, and closes ln. Requests of other nodes go to peers, which
-// asks PeerOf who it is; requests of nodes that join, which have no identity yet, go to joins (nil: nobody
-// can join through this node).
+// Serve accepts connections from ln until Close, and closes ln. Requests of other nodes go to peers, which can call PeerOf.
+// Requests of joining nodes, which have no identity yet, go to joins; if that is nil, no node can join through this one.
 func (l *Link) Serve(ln net.Listener, peers, joins http.Handler) error {
 	defer ln.Close()
 	if !l.begin() {
@@ -41,7 +40,7 @@ func (l *Link) Serve(ln net.Listener, peers, joins http.Handler) error {
 			return nil
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("the listener for other nodes was closed")
-		case err != nil: // out of file descriptors, say
+		case err != nil: // such as too many open files
 			l.log.Error("connections of other nodes cannot be accepted", "error", err)
 			select {
 			case <-time.After(time.Second):
@@ -53,7 +52,7 @@ func (l *Link) Serve(ln net.Listener, peers, joins http.Handler) error {
 	}
 }
 
-// begin makes Close wait for Serve. It says no after Close.
+// begin makes Close wait for Serve. It returns false after Close.
 func (l *Link) begin() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,7 +62,7 @@ func (l *Link) begin() bool {
 	return !l.closed
 }
 
-// accept shakes hands and passes the connection on to what it is for.
+// accept performs the handshake, and dispatches the connection by its protocol.
 func (l *Link) accept(raw net.Conn) {
 	host := hostOf(raw)
 	if !l.handshakes.enter(host) {
@@ -106,7 +105,7 @@ func (l *Link) accept(raw net.Conn) {
 	}
 }
 
-// serverConfig makes the configuration of one connection. The handshake of a node fills in p.
+// serverConfig returns the configuration for one connection. The handshake of a node fills in p.
 func (l *Link) serverConfig(p *peer) *tls.Config {
 	certificate := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return l.cfg.Certificate() }
 	joining := &tls.Config{
@@ -134,7 +133,7 @@ func (l *Link) serverConfig(p *peer) *tls.Config {
 	}
 }
 
-// server makes the server for requests of other nodes. What they send may be long, and take long.
+// server returns the server for requests of other nodes, which may be large and slow.
 func (l *Link) server(handler http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           handler,
@@ -149,8 +148,7 @@ func (l *Link) server(handler http.Handler) *http.Server {
 	}
 }
 
-// joinServer makes the server for requests of strangers. There are few places: each request is short, and
-// gives its place back.
+// joinServer returns the server for unauthenticated requests. Connections are limited, so each serves one short request.
 func (l *Link) joinServer(handler http.Handler) *http.Server {
 	s := l.server(http.MaxBytesHandler(handler, MaxJoinBody))
 	s.ReadTimeout, s.WriteTimeout = headerTimeout, joinTimeout
@@ -160,14 +158,14 @@ func (l *Link) joinServer(handler http.Handler) *http.Server {
 
 type peerKey struct{}
 
-// PeerOf is the name of the node that a request came from, proved by its certificates. It is "" for a
+// PeerOf returns the name of the node that sent a request, as its certificates prove it. It is "" for a
 // request that did not come over a Link, or from a node that joins.
 func PeerOf(r *http.Request) string {
 	p, _ := r.Context().Value(peerKey{}).(peer)
 	return p.node
 }
 
-// onlyAdmitted asks again for each request: a node may have been removed since it connected.
+// onlyAdmitted checks admission for each request: a node may have been removed since it connected.
 func (l *Link) onlyAdmitted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, ok := r.Context().Value(peerKey{}).(peer)
@@ -192,7 +190,7 @@ func (l *Link) recheckNowAndThen() {
 	}
 }
 
-// gate bounds how many are inside, in all and from one host, so that one host cannot lock out the others.
+// A gate limits concurrent connections, in total and per host, so that one host cannot lock out the others.
 type gate struct {
 	limit int
 	mu    sync.Mutex

@@ -12,7 +12,7 @@ import (
 // logSink passes what Raft logs on to slog.
 type logSink struct{ log *slog.Logger }
 
-// RaftLogger makes the logger that Raft wants out of ours.
+// RaftLogger adapts log to the logger interface of Raft.
 func RaftLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: "raft", Level: hclog.Off, Output: io.Discard})
 	l.RegisterSink(logSink{log})

@@ -12,10 +12,10 @@ import (
 // raftTimeout bounds one message of Raft; a snapshot gets as much per 256 KiB.
 const raftTimeout = 10 * time.Second
 
-// MaxPool is how many connections Raft keeps to each node.
+// MaxPool is the number of connections that Raft keeps to each node.
 const MaxPool = 3
 
-// Transport is how Raft reaches the other nodes, by their names.
+// Transport is Raft's transport to the other nodes, which it addresses by name.
 type Transport interface {
 	raft.Transport
 	raft.WithPreVote
@@ -52,7 +52,7 @@ func newQueue(addr nodeAddr) *queue {
 	return &queue{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-// deliver hands c to whoever accepts, or closes it when nobody does in time.
+// deliver passes c to Accept, or closes it if it is not accepted in time.
 func (q *queue) deliver(ctx context.Context, c net.Conn) {
 	select {
 	case q.conns <- c:

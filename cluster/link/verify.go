@@ -17,7 +17,7 @@ import (
 // node in a URI; the node's identity certificate (PIC), whose key is in its HSM; and the owner
 // certificate (POC), which every member holds as the root. A change of the owner makes more than one root.
 
-// NodeURI is the name of a node in its leaf certificate (subjectAltName, RFC 5280, section 4.2.1.6). It has no
+// NodeURI returns the name of a node in its leaf certificate (subjectAltName, RFC 5280, section 4.2.1.6). It has no
 // authority: that would have to be a host name, which the id of a cluster is not.
 func NodeURI(cluster, node string) *url.URL {
 	return &url.URL{Scheme: "keyferry", Opaque: cluster + "/" + node}
@@ -32,14 +32,13 @@ type peer struct {
 	generation string // of the cluster, in which the connection was made
 }
 
-// NodeHostURI is the name of a node in a leaf under name constraints. Some programs apply those to the host of each URI, so
-// there has to be one. It is none that exists (RFC 6761).
+// NodeHostURI returns the name of a node in a leaf under name constraints. Some programs apply those to the host of each URI,
+// so it has a reserved host that does not exist (RFC 6761).
 func NodeHostURI(cluster, node string) *url.URL {
 	return &url.URL{Scheme: "keyferry", Host: cluster + ".invalid", Path: "/" + node}
 }
 
-// verify proves a chain of certificates as it came from the other side, and asks whether its node is
-// admitted.
+// verify verifies the certificate chain of the peer, and checks that its node is admitted.
 func (l *Link) verify(cs tls.ConnectionState, usage x509.ExtKeyUsage) (peer, error) {
 	chain := cs.PeerCertificates
 	if len(chain) < 2 || len(chain) > maxChain {
@@ -50,8 +49,8 @@ func (l *Link) verify(cs tls.ConnectionState, usage x509.ExtKeyUsage) (peer, err
 	var err error
 	certificates := 3
 	if cs.NegotiatedProtocol == protoJoin {
-		// A member that is asked by a node it has nothing to do with any more: its owner may be another by now, so what
-		// counts is the identity key, which Admit compares.
+		// A node that has left the cluster is querying a member, whose owner may have changed since. So only the identity key
+		// counts, which Admit compares.
 		certificates = 2
 		proved, err = l.prove(leaf, chain[1], chain[1:2], usage)
 	} else {
@@ -75,9 +74,9 @@ func (l *Link) verify(cs tls.ConnectionState, usage x509.ExtKeyUsage) (peer, err
 	return peer{node, identity, leaf.NotAfter, generation}, nil
 }
 
-// prove finds the chain from leaf to a root. Signatures with P-521 take most of the time of a handshake, several of which
-// follow the loss of a leader; so what was proved once is remembered, for the same certificates, roots and usage. Whether
-// it is still valid is asked each time.
+// prove builds the chain from leaf to a root. P-521 signatures take most of the time of a handshake, and several handshakes
+// follow the loss of a leader. So verified chains are cached by certificates, roots and usage. Their validity period is
+// checked each time.
 func (l *Link) prove(leaf, identity *x509.Certificate, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
 	options.Intermediates.AddCert(identity)

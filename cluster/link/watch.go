@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// watchRetry is the pause between two attempts to connect to a node that is not there.
+	// watchRetry is the pause between attempts to connect to an unreachable node.
 	watchRetry = 250 * time.Millisecond
 
-	// watchAgain is the first pause after a connection broke: it matters now whether the next one is refused. A process
-	// that ends may close its listener a moment later; so the pause grows slowly.
+	// watchAgain is the first pause after a connection broke, when a refusal shows that the process has ended. An exiting
+	// process may close its listener a moment later, so the pause grows slowly.
 	watchAgain = time.Millisecond
 )
 
@@ -68,6 +68,6 @@ func (l *Link) serveWatch() {
 func hold(ctx context.Context, c net.Conn) {
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
-	c.Read(make([]byte, 1)) // nobody sends anything
+	c.Read(make([]byte, 1)) // the peer never sends anything
 	c.Close()
 }

@@ -19,7 +19,7 @@ var cloudKMSSource []byte
 
 var cloudKMSLibrary = sync.OnceValues(func() ([]byte, error) { return compile(cloudKMSSource, "-lcrypto") })
 
-// A KMSAlgorithm is a value of CKA_KMS_ALGORITHM. A key version in Cloud KMS has one for good.
+// A KMSAlgorithm is a value of CKA_KMS_ALGORITHM. That of a key version in Cloud KMS never changes.
 type KMSAlgorithm byte
 
 // Some of the algorithms; testdata/cloudkms.c has all.
@@ -55,7 +55,7 @@ func CloudKMS(t testing.TB, dir, label string) (hsm.Config, KeyRing) {
 }
 
 // KMSGenerateCerts in the module's environment is the setting generate_certs: each key without a certificate gets one,
-// which is another at each start.
+// which differs at each start.
 const KMSGenerateCerts = "CLOUDKMS_GENERATE_CERTS"
 
 func (r KeyRing) file(name string, version int, ending string) string {

@@ -22,12 +22,12 @@ var deviceSource []byte
 // A Device is a stand-in for a vendor's HSM: SoftHSM with the limits that the maker documents.
 type Device struct {
 	Name   string
-	Label  string // of its only token; empty: Keyferry may create tokens, or somebody gives them labels
-	Code   string // one that it takes
+	Label  string // of its only token; if empty, Keyferry may create tokens, or users label them
+	Code   string // a code that it accepts
 	Limits string // see testdata/device.c
 }
 
-// Devices are the stand-ins. What a test shows with them is what Keyferry does with such answers, not that a device gives them.
+// Devices lists the stand-ins. Tests with them show how Keyferry handles such responses, not that a real device gives them.
 var Devices = []Device{
 	{Name: "luna", Code: Code, Limits: `manufacturer SafeNet
 model Luna K7
@@ -118,7 +118,7 @@ only-secrets
 `},
 }
 
-// Without is the device with a limit lifted, as its administrator can.
+// Without returns the device with a limit lifted, as its administrator can do.
 func (d Device) Without(limit string) Device {
 	var kept strings.Builder
 	for line := range strings.Lines(d.Limits) {
@@ -130,8 +130,8 @@ func (d Device) Without(limit string) Device {
 	return d
 }
 
-// Start puts the device into dir, with a token that somebody has created with the maker's tools: called label, where the device
-// does not give all of them its own.
+// Start sets up the device in dir, with a token as the maker's tools would create it. The token gets label, unless the
+// device has a fixed one.
 func (d Device) Start(t testing.TB, dir, label string) (hsm.Config, hsm.TokenInfo) {
 	t.Helper()
 	cfg := SoftHSM(t, dir)
@@ -151,7 +151,7 @@ func (d Device) Start(t testing.TB, dir, label string) (hsm.Config, hsm.TokenInf
 	return cfg, info.Tokens[0]
 }
 
-// before puts the device's limits before a SoftHSM.
+// before wraps a SoftHSM in the device's limits.
 func (d Device) before(t testing.TB, dir string, soft hsm.Config) hsm.Config {
 	t.Helper()
 	cfg := soft

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A Passage is a part of a guide that a test writes. It stands between "<!-- written by By -->" and "<!-- end -->".
+// A Passage is a part of a guide that a test generates, between "<!-- written by By -->" and "<!-- end -->".
 type Passage struct{ Path, By string }
 
 func (p Passage) split(t testing.TB) (before, text, after string) {
@@ -24,14 +24,14 @@ func (p Passage) split(t testing.TB) (before, text, after string) {
 	return before + begin, text, end + after
 }
 
-// Text is what the guide says now.
+// Text returns the current text of the passage.
 func (p Passage) Text(t testing.TB) string {
 	t.Helper()
 	_, text, _ := p.split(t)
 	return text
 }
 
-// Check fails the test if the guide says something else than text. With update, it writes text instead.
+// Check fails the test if the passage differs from text. With update, it writes text instead.
 func (p Passage) Check(t testing.TB, text string, update bool) {
 	t.Helper()
 	switch before, old, after := p.split(t); {

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// InMemory makes a directory of the test's own on a file system in memory.
+// InMemory creates a temporary directory for the test on an in-memory file system.
 func InMemory(t testing.TB) string {
 	t.Helper()
 	var st unix.Statfs_t

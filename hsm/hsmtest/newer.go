@@ -61,14 +61,14 @@ func newer(t testing.TB, what, pattern string) string {
 	return found[0]
 }
 
-// loader is the command that runs a program with the newer libraries.
+// loader returns the command that runs a program with the newer libraries.
 func loader(t testing.TB) []string {
 	t.Helper()
 	path := newer(t, "a current C library", "usr/lib/*-linux-gnu/ld-linux-*.so.?")
 	return []string{path, "--library-path", filepath.Dir(path)}
 }
 
-// under is the environment of a module whose processes must run under a command.
+// under returns the environment of a module whose processes must run under a command.
 func under(command []string) map[string]string {
 	return map[string]string{underVariable: strings.Join(command, "\n")}
 }

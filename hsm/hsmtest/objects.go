@@ -7,11 +7,10 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// An Object is what another program can read of an object on a token, or gives one that it makes: values by their
-// attributes, as PKCS#11 has them.
+// An Object holds the raw PKCS#11 attribute values of an object, as another program reads or creates it.
 type Object map[uint]string
 
-// Flag and Number are values of attributes.
+// Flag and Number encode attribute values.
 func Flag(is bool) string {
 	if is {
 		return "\x01"
@@ -21,10 +20,10 @@ func Flag(is bool) string {
 
 func Number(n uint) string { return string(binary.NativeEndian.AppendUint64(nil, uint64(n))) }
 
-// Create makes an object on the token.
+// Create creates an object on the token.
 func (f *Foreign) Create(o Object) { f.t.Helper(); f.CreateFrom(o.template()) }
 
-// TryCreate is Create for what a module may refuse.
+// TryCreate is like Create, but returns the module's error.
 func (f *Foreign) TryCreate(o Object) error {
 	return f.try(order{Do: "create from", Attributes: o.template().attributes()})
 }

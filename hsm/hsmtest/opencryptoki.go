@@ -17,7 +17,7 @@ import (
 //go:embed testdata/opencryptoki.sh
 var openCryptokiScript string
 
-// OpenCryptokiCode is the code of tokens made by OpenCryptoki, which takes eight bytes at most.
+// OpenCryptokiCode is the code of tokens created by OpenCryptoki, which accepts at most eight bytes.
 const OpenCryptokiCode = "01234567"
 
 // OpenCryptoki runs an openCryptoki of its own, with one soft token, and returns how to run the module. It needs

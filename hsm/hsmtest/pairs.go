@@ -19,7 +19,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A Pair is a key pair that a test makes itself, so that it knows which halves belong together.
+// A Pair is a key pair that a test generates itself, so that it knows which halves belong together.
 type Pair struct {
 	Private interface{ Public() crypto.PublicKey }
 	DER     string // SubjectPublicKeyInfo
@@ -52,8 +52,7 @@ const (
 	keyEdwards   = 0x40 // CKK_EC_EDWARDS, which SoftHSM uses for both
 )
 
-// Halves are the objects of a key pair, as a program would make them. The private key can be read, so that tests can tell
-// which it is.
+// Halves returns the objects of a key pair, as a program would create them. The private key is readable, so tests can identify it.
 func (p Pair) Halves(id, label string) (private, public Object) {
 	private = Object{pkcs11.CKA_CLASS: Number(pkcs11.CKO_PRIVATE_KEY), pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: label, pkcs11.CKA_PRIVATE: Flag(true),
 		pkcs11.CKA_SENSITIVE: Flag(false), pkcs11.CKA_EXTRACTABLE: Flag(true), pkcs11.CKA_SIGN: Flag(true), pkcs11.CKA_DERIVE: Flag(false)}
@@ -88,7 +87,7 @@ func (p Pair) Halves(id, label string) (private, public Object) {
 	return private, public
 }
 
-// Certificate is one of the pair's public key. Each has a serial number of its own.
+// Certificate returns a new certificate for the pair's public key, with a unique serial number.
 func (p Pair) Certificate(t testing.TB, id, label string) Object {
 	t.Helper()
 	serial, err := rand.Int(rand.Reader, big.NewInt(1<<60))
@@ -104,7 +103,7 @@ func (p Pair) Certificate(t testing.TB, id, label string) Object {
 		pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: label, pkcs11.CKA_SUBJECT: "0\x00", pkcs11.CKA_VALUE: string(der)}
 }
 
-// With is an object with other attributes: a bool, a string, or nil for one that it is not to have.
+// With returns a copy with other attributes. Each value is a bool, a string, or nil to remove the attribute.
 func (o Object) With(attributes ...any) Object {
 	o = maps.Clone(o)
 	for i := 0; i < len(attributes); i += 2 {

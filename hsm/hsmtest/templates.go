@@ -12,9 +12,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// With templates a Foreign makes objects as any program might.
-
-// A Template is the attributes of an object: values are those of pkcs11.NewAttribute.
+// A Template holds the attributes of an object that a Foreign creates. Its values are those of pkcs11.NewAttribute.
 type Template map[uint]any
 
 // last are the attributes that come at the end, in this order: SoftHSM takes nothing after the third.
@@ -30,32 +28,32 @@ func (t Template) attributes() []*pkcs11.Attribute {
 	return a
 }
 
-// CreateFrom makes an object with C_CreateObject.
+// CreateFrom creates an object with C_CreateObject.
 func (f *Foreign) CreateFrom(t Template) {
 	f.t.Helper()
 	f.do(order{Do: "create from", Attributes: t.attributes()})
 }
 
-// GenerateKey makes a secret key.
+// GenerateKey creates a secret key.
 func (f *Foreign) GenerateKey(mechanism uint, t Template) {
 	f.t.Helper()
 	f.do(order{Do: "generate key", Mechanism: mechanism, Attributes: t.attributes()})
 }
 
-// GeneratePair makes a key pair.
+// GeneratePair creates a key pair.
 func (f *Foreign) GeneratePair(mechanism uint, public, private Template) {
 	f.t.Helper()
 	f.do(order{Do: "generate pair", Mechanism: mechanism, Attributes: public.attributes(), Private: private.attributes()})
 }
 
-// GenerateGuarded makes an AES key that unwraps only what fits a template.
+// GenerateGuarded creates an AES key that unwraps only keys that match a template.
 func (f *Foreign) GenerateGuarded(id []byte, unwraps Template) {
 	f.t.Helper()
 	key := Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_VALUE_LEN: 32, pkcs11.CKA_ID: id, pkcs11.CKA_EXTRACTABLE: true, pkcs11.CKA_UNWRAP: true}
 	f.do(order{Do: "generate guarded", Mechanism: pkcs11.CKM_AES_KEY_GEN, Attributes: key.attributes(), Private: unwraps.attributes()})
 }
 
-// nested is an attribute whose value is an array of CK_ATTRIBUTE. The array points to the values, so they must stay.
+// nested returns an attribute whose value is an array of CK_ATTRIBUTE. The array points to the values, so they must stay alive.
 func nested(kind uint, inner []*pkcs11.Attribute) *pkcs11.Attribute {
 	var b []byte
 	for _, a := range inner {

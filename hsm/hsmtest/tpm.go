@@ -37,7 +37,7 @@ func TPM(t testing.TB, dir string) hsm.Config {
 		"TPM2_PKCS11_STORE": dir, "TPM2_PKCS11_TCTI": fmt.Sprintf("swtpm:host=127.0.0.1,port=%d", port), "TPM2_PKCS11_LOG_LEVEL": "0"}}
 }
 
-// MadeBy puts a library before a module that only changes the names of manufacturer and model.
+// MadeBy wraps a module in a library that changes only the names of manufacturer and model.
 func MadeBy(t testing.TB, manufacturer string, behind hsm.Config) hsm.Config {
 	t.Helper()
 	return Device{Name: behind.Name, Limits: "manufacturer " + manufacturer + "\nmodel HSM\n"}.before(t, t.TempDir(), behind)

@@ -10,7 +10,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// adapt makes what is stored with keys like what is stored with them elsewhere.
+// adapt implements hsm.Token.Adapt.
 func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 	like := map[hsm.Ref]hsm.Adaptation{}
 	keys := hsm.KeysArgs{Serial: a.Serial}
@@ -42,7 +42,7 @@ func (w *worker) adapt(a hsm.AdaptArgs) (hsm.KeysReply, error) {
 	})
 }
 
-// certified reports whether exactly some certificates have an ID.
+// certified reports whether the certificates with an ID are exactly ders.
 func (v tokenView) certified(id []byte, ders [][]byte) bool {
 	n := 0
 	for _, o := range v {
@@ -157,8 +157,7 @@ func readOnly(err error) bool {
 	return err == pkcs11.Error(pkcs11.CKR_ATTRIBUTE_READ_ONLY) || err == pkcs11.Error(pkcs11.CKR_ACTION_PROHIBITED)
 }
 
-// adaptCertificate gives a certificate its names, or puts it on the token. An authority's certificate is stored once, whatever it is
-// called here.
+// adaptCertificate renames a certificate, or stores it on the token. A CA's certificate is stored once, whatever its name is here.
 func (w *worker) adaptCertificate(s pkcs11.SessionHandle, view tokenView, own []pkcs11.ObjectHandle, id []byte, c hsm.Certificate) error {
 	same := func(h pkcs11.ObjectHandle) bool {
 		return view[h].class == pkcs11.CKO_CERTIFICATE && bytes.Equal(view[h].values[pkcs11.CKA_VALUE], c.DER)
@@ -216,7 +215,7 @@ func (w *worker) adaptPublic(s pkcs11.SessionHandle, view tokenView, own []pkcs1
 	return err
 }
 
-// setNames changes CKA_ID and CKA_LABEL where they are others, with some more attributes.
+// setNames sets CKA_ID and CKA_LABEL if they differ, together with the attributes in more.
 func (w *worker) setNames(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, id []byte, label string, more ...*pkcs11.Attribute) error {
 	o := view[h]
 	if !bytes.Equal(o.values[pkcs11.CKA_ID], id) {

@@ -12,13 +12,10 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// What is stored with a key: its public key object and its certificates.
-
-// storeBeside makes the certificates and the public key object of a key, unless they are there. It
-// returns what it made.
+// storeBeside creates the certificates and the public key object of a key, unless they exist. It returns the new objects.
 func (w *worker) storeBeside(tr *transfer, k hsm.Incoming) (made []pkcs11.ObjectHandle, err error) {
 	for _, c := range k.Certificates {
-		if !bytes.Equal(c.ID, k.ID) && tr.beside[besideKey(pkcs11.CKO_CERTIFICATE, nil, c.DER)] { // an authority's, whatever it is called here
+		if !bytes.Equal(c.ID, k.ID) && tr.beside[besideKey(pkcs11.CKO_CERTIFICATE, nil, c.DER)] { // a CA's certificate, whatever its name is here
 			continue
 		}
 		h, err := w.storeOne(tr, besideKey(pkcs11.CKO_CERTIFICATE, c.ID, c.DER), certificateAttributes(c))
@@ -41,7 +38,7 @@ func (w *worker) storeBeside(tr *transfer, k hsm.Incoming) (made []pkcs11.Object
 	return made, nil
 }
 
-// storePublic makes the public key object of a private key that is on the token, unless it has come with that.
+// storePublic creates the public key object of a private key on the token, unless unwrapping has created it.
 func (w *worker) storePublic(tr *transfer, k hsm.Incoming) (made []pkcs11.ObjectHandle, err error) {
 	var there []pkcs11.ObjectHandle
 	if err := w.reading(func() (err error) {
@@ -54,7 +51,7 @@ func (w *worker) storePublic(tr *transfer, k hsm.Incoming) (made []pkcs11.Object
 	return w.storeBeside(tr, k)
 }
 
-// publicObject is the template of the public key object of a private key, as it is at the source.
+// publicObject returns the template of the public key object of a private key, as it is at the source.
 func (w *worker) publicObject(k hsm.Key) (attributes, error) {
 	kt, numbers, err := publicAttributes(k.Public, k.Params)
 	if err != nil {
@@ -81,7 +78,7 @@ func dates(start, end time.Time) attributes {
 	return a
 }
 
-// storeOne puts one object on the token unless one like it is there.
+// storeOne stores one object on the token, unless an equal one exists.
 func (w *worker) storeOne(tr *transfer, key besideID, a attributes) ([]pkcs11.ObjectHandle, error) {
 	if tr.beside[key] {
 		return nil, nil
@@ -100,12 +97,12 @@ func (w *worker) storeOne(tr *transfer, key besideID, a attributes) ([]pkcs11.Ob
 	return []pkcs11.ObjectHandle{h}, nil
 }
 
-// put makes a token object, in one write where the module can do that. The caller holds the lock.
+// put creates a token object, in one write if the module can do that. The caller holds the lock.
 func (w *worker) put(s pkcs11.SessionHandle, a attributes) (pkcs11.ObjectHandle, error) {
 	ruled := slices.ContainsFunc(a, func(a *pkcs11.Attribute) bool {
 		return a.Type == pkcs11.CKA_COPYABLE || a.Type == pkcs11.CKA_MODIFIABLE
 	})
-	if !w.profile.Copies || ruled { // such an object cannot be copied, nor a copy be made such
+	if !w.profile.Copies || ruled { // such an object cannot be copied, and a copy cannot get these rules
 		return w.ctx.CreateObject(s, append(attributes{attr(pkcs11.CKA_TOKEN, true)}, a...))
 	}
 	h, err := w.ctx.CreateObject(s, append(a, attr(pkcs11.CKA_TOKEN, false)))
@@ -121,20 +118,19 @@ func certificateAttributes(c hsm.Certificate) attributes {
 		attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), attr(pkcs11.CKA_CERTIFICATE_TYPE, pkcs11.CKC_X_509), attr(pkcs11.CKA_PRIVATE, false),
 		attr(pkcs11.CKA_ID, c.ID), attr(pkcs11.CKA_LABEL, c.Label), attr(pkcs11.CKA_VALUE, c.DER),
 	}
-	if n, err := pubkey.CertificateNames(c.DER); err == nil { // modules want these beside the value
+	if n, err := pubkey.CertificateNames(c.DER); err == nil { // modules require these in addition to the value
 		a = append(a, attr(pkcs11.CKA_SUBJECT, n.Subject), attr(pkcs11.CKA_ISSUER, n.Issuer), attr(pkcs11.CKA_SERIAL_NUMBER, n.Serial))
 	}
 	return a
 }
 
-// isSequence reports whether something may be a certificate, in whatever way that is made.
+// isSequence reports whether der is a SEQUENCE, and so may be a certificate of any form.
 func isSequence(der []byte) bool {
 	var any asn1.RawValue
 	rest, err := asn1.Unmarshal(der, &any)
 	return err == nil && len(rest) == 0 && any.Tag == asn1.TagSequence
 }
 
-// store puts certificates on the token.
 func (w *worker) store(a hsm.StoreArgs) (hsm.Empty, error) {
 	err := w.session(a.Serial, func(t *openToken, s pkcs11.SessionHandle) error {
 		t.listing.Lock()

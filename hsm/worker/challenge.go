@@ -12,7 +12,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A proof is what a private key has made of a challenge: only its public key fits it.
+// A proof is a private key's response to a challenge. Only its public key matches it.
 type proof struct {
 	signing   signing
 	message   []byte
@@ -22,11 +22,11 @@ type proof struct {
 
 func (p proof) made() bool { return len(p.signature)+len(p.secret) > 0 }
 
-// A signing is a way to sign.
+// A signing is a signature mechanism with its hash.
 type signing struct {
 	mechanism uint
 	hash      crypto.Hash // 0: the message itself is signed
-	hashes    bool        // the module hashes, and not we
+	hashes    bool        // the module computes the hash
 }
 
 var signings = map[uint][]signing{
@@ -45,7 +45,7 @@ func (s signing) digest(message []byte) []byte {
 	return h.Sum(nil)
 }
 
-// input is what the module gets.
+// input returns the data to pass to the module.
 func (s signing) input(message []byte) []byte {
 	if s.hashes {
 		return message
@@ -53,7 +53,7 @@ func (s signing) input(message []byte) []byte {
 	return s.digest(message)
 }
 
-// challenge is another one in each process, so that nobody can have prepared an answer.
+// challenge is random in each process, so that no response can be prepared in advance.
 var challenge = sync.OnceValue(func() []byte {
 	b := make([]byte, 32)
 	rand.Read(b)
@@ -76,8 +76,8 @@ func partner(kind string) *pubkey.Partner {
 	return partners[kind]
 }
 
-// ways are how a private key can prove itself, in the order in which they are tried: it signs; it agrees on a secret; a copy
-// of it signs, which never leaves the token and is gone at once.
+// ways lists the methods of verifying a private key, in the order in which they are tried: a signature, a key agreement,
+// and a signature by a copy, which never leaves the token and is destroyed immediately.
 var ways = []way{(*worker).signs, (*worker).agrees, (*worker).copySigns}
 
 type way func(w *worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, message []byte) (proof, error)
@@ -124,7 +124,7 @@ func (w *worker) copySigns(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o obje
 
 var errNotAllowed = errors.New("the key may not do that")
 
-// doubtOf is what follows when a key did not prove itself.
+// doubtOf returns the Doubt for a failed verification.
 func doubtOf(err error) hsm.Doubt {
 	if err == errNotAllowed {
 		return hsm.Doubt{Code: hsm.DoubtUnable}
@@ -136,7 +136,7 @@ func doubtOf(err error) hsm.Doubt {
 	return hsm.Doubt{Code: hsm.DoubtFailed, Detail: detail}
 }
 
-// refusals are the answers of a module that will be the same tomorrow.
+// refusals lists the errors of a module that are permanent.
 var refusals = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED, pkcs11.CKR_FUNCTION_NOT_SUPPORTED,
 	pkcs11.CKR_ACTION_PROHIBITED, pkcs11.CKR_ATTRIBUTE_READ_ONLY, pkcs11.CKR_ATTRIBUTE_VALUE_INVALID, pkcs11.CKR_TEMPLATE_INCONSISTENT,
 	pkcs11.CKR_KEY_TYPE_INCONSISTENT, pkcs11.CKR_KEY_SIZE_RANGE, pkcs11.CKR_MECHANISM_PARAM_INVALID}
@@ -176,7 +176,7 @@ func allows(o object, mechanism uint) bool {
 	return len(only) == 0 || slices.Contains(only, uint32(mechanism))
 }
 
-// fits reports whether a public key is that of the private key which has made the proof.
+// fits reports whether a public key belongs to the private key that made the proof.
 func (p proof) fits(public *pubkey.Key) bool {
 	if public.Type == pubkey.EC {
 		return public.VerifyDigest(p.signing.digest(p.message), p.signature)

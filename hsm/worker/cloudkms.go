@@ -52,7 +52,7 @@ func (w *worker) generateInKMS(s pkcs11.SessionHandle, spec hsm.KeySpec) (pkcs11
 	return key, err
 }
 
-// readKMSAlgorithms adds to keys how they sign. The module answers from its cache.
+// readKMSAlgorithms sets the signature algorithm of each key. The module answers from its cache.
 func (w *worker) readKMSAlgorithms(s pkcs11.SessionHandle, keys []hsm.Key) {
 	w.lock.RLock()
 	defer w.lock.RUnlock()

@@ -10,7 +10,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// compared are the attributes that tell objects apart, and that every process reads alike. CKA_VALUE is only read of certificates
+// compared lists the attributes that distinguish objects, and that every process reads alike. CKA_VALUE is read only from certificates
 // and public data objects.
 var compared = []uint{pkcs11.CKA_ID, pkcs11.CKA_LABEL, pkcs11.CKA_MODULUS, pkcs11.CKA_EC_POINT, pkcs11.CKA_VALUE}
 

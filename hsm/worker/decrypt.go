@@ -18,7 +18,7 @@ func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
 		return hsm.BytesReply{}, failure("token "+a.Serial, err)
 	}
 	var plain []byte
-	var bad bool // no failure of the session, which would be closed, and the call repeated
+	var bad bool // not returned as an error, which would close the session and repeat the call
 	err = w.using(a.Serial, func(s pkcs11.SessionHandle) error {
 		if err := w.hasModulus(s, key, a.Modulus); err != nil {
 			return err
@@ -51,7 +51,7 @@ func (w *worker) decrypt(a hsm.DecryptArgs) (hsm.BytesReply, error) {
 var notByCiphertext = []pkcs11.Error{pkcs11.CKR_DEVICE_ERROR, pkcs11.CKR_DEVICE_MEMORY, pkcs11.CKR_DEVICE_REMOVED, pkcs11.CKR_HOST_MEMORY,
 	pkcs11.CKR_TOKEN_NOT_PRESENT, pkcs11.CKR_SESSION_CLOSED, pkcs11.CKR_SESSION_HANDLE_INVALID, pkcs11.CKR_USER_NOT_LOGGED_IN, pkcs11.CKR_BUFFER_TOO_SMALL}
 
-// lacksParameters is how modules say that they do not have a mechanism with these parameters.
+// lacksParameters lists the errors by which modules report that they lack a mechanism with these parameters.
 var lacksParameters = []pkcs11.Error{pkcs11.CKR_MECHANISM_INVALID, pkcs11.CKR_MECHANISM_PARAM_INVALID, pkcs11.CKR_FUNCTION_NOT_SUPPORTED}
 
 func among(err error, codes []pkcs11.Error) bool {

@@ -48,8 +48,8 @@ func folderOf(files, serial string) folder {
 	return folder{path: found[0]}
 }
 
-// check reads the stamps again, and withdraws what no longer holds. known is the number of objects in the listing. A small token is
-// always asked, because that costs little.
+// check reads the stamps again, and clears the flags that no longer hold. known is the number of objects in the listing.
+// A small token is always queried, because that costs little.
 func (f *folder) check(known int) {
 	was := *f
 	if f.path == "" || known <= fewObjects || f.scanSettled(was.objects) != nil {
@@ -71,7 +71,7 @@ func untouched(was, now map[string]stamp) bool {
 	return true
 }
 
-// found notes a search that followed check and found n objects. A file that was created in between has no stamp, so a later change to its
+// found records a search that followed check and found n objects. A file created in between has no stamp, so a later change to its
 // object would look like a new file.
 func (f *folder) found(n int) {
 	if n > len(f.objects) || !f.stamp.same(stampOf(unix.AT_FDCWD, f.path, tick())) {
@@ -81,10 +81,10 @@ func (f *folder) found(n int) {
 	f.searched = true
 }
 
-// comparing notes that all names are about to be read.
+// comparing records that all names are about to be read.
 func (f *folder) comparing() { f.compared = f.searched }
 
-// reading notes that all objects are about to be read whole.
+// reading records that all objects are about to be read in full.
 func (f *folder) reading() { f.compared, f.read = f.searched, f.searched }
 
 func (f *folder) forget() { *f = folder{path: f.path} }
@@ -150,10 +150,10 @@ func local(fd int) bool {
 	return false
 }
 
-// longestTick is the most by which the clock of files advances at a time.
+// longestTick is the coarsest resolution of file timestamps.
 const longestTick = 10 * time.Millisecond
 
-// tick reads the clock of files, in nanoseconds. If that fails, all files seem to be from the future and get no stamp.
+// tick reads the clock for file timestamps, in nanoseconds. If that fails, all files seem to be from the future and get no stamp.
 func tick() int64 {
 	var now unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_REALTIME_COARSE, &now)

@@ -31,8 +31,8 @@ func (w *worker) freeSlot(a hsm.InitTokenArgs) (hsm.TokenInfo, error) {
 	return free, nil
 }
 
-// evidence is what speaks for a token where the module does not say that there is one; empty where nothing does. Some
-// devices do not set CKF_TOKEN_INITIALIZED on tokens that hold keys, and to initialize one destroys them.
+// evidence returns the signs of a token in a slot that the module reports as uninitialized, or "". Some devices
+// do not set CKF_TOKEN_INITIALIZED on tokens that hold keys, and initializing one destroys them.
 func (w *worker) evidence(t hsm.TokenInfo) string {
 	switch {
 	case t.CodeSet:

@@ -8,11 +8,10 @@ import (
 )
 
 // Each login rewrites the file of a SoftHSM token, and leaves it empty for a moment. A process that reads it just then, and notices a
-// new object before it reads it again, gives up the token for good: it still lists the objects that it knew, but finds and creates no
-// others. Only C_GetTokenInfo shows that, and only a new process helps. That call also
-// reads the file, so it is repeated only after it has failed.
+// new object before it reads it again, permanently loses the token: it still lists the objects that it knew, but finds and creates no
+// others. Only C_GetTokenInfo shows that, and only a new process helps. That call also reads the file, so it is repeated only after a failure.
 
-// tokenInfo is C_GetTokenInfo, and notes a failure for intact.
+// tokenInfo calls C_GetTokenInfo, and records a failure for intact.
 func (w *worker) tokenInfo(slot uint) (pkcs11.TokenInfo, error) {
 	info, err := w.ctx.GetTokenInfo(slot)
 	if open := w.openIn(slot); err != nil && open != nil {
@@ -21,7 +20,7 @@ func (w *worker) tokenInfo(slot uint) (pkcs11.TokenInfo, error) {
 	return info, err
 }
 
-// intact reports a token that the module has given up as absent, so that it is opened again by a new worker.
+// intact reports a token that the module has lost as absent, so that a new worker opens it again.
 func (w *worker) intact(t *openToken) error {
 	if !w.profile.Overlooks || !t.misread.Swap(false) {
 		return nil

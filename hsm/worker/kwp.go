@@ -9,8 +9,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// RFC 5649 of a known secret under a known key. Modules give one mechanism number to different algorithms, so bytes are
-// compared.
+// A test vector for RFC 5649. Modules use one mechanism number for different algorithms, so their output is compared.
 var (
 	kwpKey    = []byte("keyferry self-test key, 32 bytes")
 	kwpSecret = []byte("keyferry self-test secret, 32 B.")
@@ -20,11 +19,11 @@ var (
 	}
 )
 
-// wrappings are the mechanisms by which tokens do RFC 5649, by slot, as far as somebody has asked.
+// wrappings caches each token's mechanism for RFC 5649, by slot.
 type wrappings struct{ sync.Map }
 
-// kwp is the token's mechanism for RFC 5649: the first number that it lists and that proves itself. The caller holds the lock for
-// writing, or has asked for the token of the session before.
+// kwp returns the token's mechanism for RFC 5649: the first listed number that passes the test vector. The caller holds the lock
+// for writing, or has called kwp for the session's token before.
 func (w *worker) kwp(s pkcs11.SessionHandle) uint {
 	info, err := w.ctx.GetSessionInfo(s)
 	if err != nil {
@@ -53,8 +52,8 @@ func (w *worker) kwp(s pkcs11.SessionHandle) uint {
 	return number
 }
 
-// proved is the first mechanism that wraps by RFC 5649. Where none can show that, it is the first of all; it is not certain where
-// the token may answer otherwise next time.
+// proved returns the first mechanism that wraps by RFC 5649, or the first of all if none passes. certain is false if the
+// token may give another result next time.
 func (w *worker) proved(s pkcs11.SessionHandle, listed []uint) (number uint, certain bool) {
 	certain = true
 	for _, n := range listed {
@@ -67,7 +66,7 @@ func (w *worker) proved(s pkcs11.SessionHandle, listed []uint) (number uint, cer
 	return listed[0], certain
 }
 
-// wrapsRight compares what a mechanism makes with RFC 5649, byte for byte. The caller holds the lock for writing.
+// wrapsRight compares the output of a mechanism with the test vector. The caller holds the lock for writing.
 func (w *worker) wrapsRight(s pkcs11.SessionHandle, number uint) error {
 	kek, err := w.knownKey(s, kwpKey, hsm.UseWrap, false)
 	if err != nil {
@@ -86,7 +85,7 @@ func (w *worker) wrapsRight(s pkcs11.SessionHandle, number uint) error {
 	return err
 }
 
-// knownKey puts an AES key that everybody knows into the session.
+// knownKey creates an AES session key with a public value.
 func (w *worker) knownKey(s pkcs11.SessionHandle, value []byte, u hsm.Usage, extractable bool) (pkcs11.ObjectHandle, error) {
 	return w.ctx.CreateObject(s, sessionSecret(pkcs11.CKK_AES, u, attr(pkcs11.CKA_VALUE, value), attr(pkcs11.CKA_EXTRACTABLE, extractable)))
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// The backup key is made, locked and opened here. It and its shares are session objects: they never leave the token but wrapped,
-// and are gone with their session.
+// This file creates, locks and opens the backup key. It and its shares are session objects: they leave the token only
+// wrapped, and are destroyed with their session.
 
 // An opening is a backup key that is being opened.
 type opening struct {
 	lock     hsm.Lock
 	receiver []byte                      // point of transfer.ours
-	shares   map[int]pkcs11.ObjectHandle // that have come
+	shares   map[int]pkcs11.ObjectHandle // those received so far
 }
 
 func (w *worker) makeLock(a hsm.MakeLockArgs) (hsm.Lock, error) {
@@ -33,7 +33,7 @@ func (w *worker) makeLock(a hsm.MakeLockArgs) (hsm.Lock, error) {
 	return l, failure("backup key", err)
 }
 
-// lockNew makes the backup key and its shares. The caller holds the lock.
+// lockNew creates the backup key and its shares. The caller holds the lock.
 func (w *worker) lockNew(s pkcs11.SessionHandle, a hsm.MakeLockArgs, l *hsm.Lock) error {
 	private, public, err := w.ecPair(s, "P-521", true)
 	if err != nil {
@@ -116,7 +116,7 @@ func (w *worker) under(s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context
 	return f(key)
 }
 
-// noIV is right where a key encrypts once.
+// noIV is safe for a key that encrypts only once.
 var noIV = make([]byte, aes.BlockSize)
 
 // fill wraps the backup key under the last share of a group, and encrypts that under each share before it.
@@ -136,7 +136,7 @@ func (w *worker) fill(s pkcs11.SessionHandle, public []byte, group []int, shares
 	return hsm.Box{Shares: group, Blob: blob}, err
 }
 
-// openBox takes the backup key out of a box whose shares have come, and has it prove itself.
+// openBox unwraps the backup key from a box whose shares were received, and verifies it.
 func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares map[int]pkcs11.ObjectHandle) (pkcs11.ObjectHandle, error) {
 	broken := func(err error) (pkcs11.ObjectHandle, error) {
 		return 0, &hsm.Error{Code: hsm.BadWrapped, Object: "backup key", Detail: err.Error()}
@@ -176,7 +176,7 @@ func (w *worker) openBox(s pkcs11.SessionHandle, l hsm.Lock, box hsm.Box, shares
 	return private, nil
 }
 
-// derives has a key agree with a fresh one, and compares that with what its public half promises.
+// derives verifies a private key against its public key, by a key agreement with a new key.
 func (w *worker) derives(s pkcs11.SessionHandle, private pkcs11.ObjectHandle, public []byte) error {
 	p, err := ecdh.P521().NewPublicKey(public)
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 // parameterSets are the values of CKA_PARAMETER_SET, by type of key.
 var parameterSets = map[string]uint{pubkey.MLDSA44: 1, pubkey.MLDSA65: 2, pubkey.MLDSA87: 3}
 
-// parameterSet is the attribute that gives a template the type of an ML-DSA key.
+// parameterSet returns the attribute that gives a template the type of an ML-DSA key.
 func parameterSet(typ string) *pkcs11.Attribute { return attr(attrParameterSet, parameterSets[typ]) }
 
 func (o object) isMLDSA() bool {
@@ -28,7 +28,7 @@ func (o object) isMLDSA() bool {
 	return kt == keyTypeMLDSA
 }
 
-// mldsaType is the type of an ML-DSA key; empty for other objects, and where the parameter set is unknown.
+// mldsaType returns the type of an ML-DSA key, or "" for other objects and unknown parameter sets.
 func (o object) mldsaType() string {
 	set, _ := o.ulong(attrParameterSet)
 	for typ, n := range parameterSets {
@@ -59,7 +59,7 @@ func (w *worker) readAs(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, class uin
 // noMLDSA replaces the answer of a token without ML-DSA, which blames the wrapped key.
 const noMLDSA = "it has no ML-DSA (CKM_ML_DSA of PKCS#11 3.2): use another HSM for such keys"
 
-// lacksMLDSA reports whether a token lists its mechanisms, and not that one. The caller holds the lock.
+// lacksMLDSA reports whether a token lists its mechanisms, and CKM_ML_DSA is not among them. The caller holds the lock.
 func (w *worker) lacksMLDSA(s pkcs11.SessionHandle) bool {
 	info, err := w.ctx.GetSessionInfo(s)
 	if err != nil {

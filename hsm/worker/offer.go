@@ -8,7 +8,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// offered are the kinds of key pairs that people can choose, with the size that mechanisms know them by; 0 where modules disagree on it.
+// offered lists the kinds of key pairs that users can choose, with their size in the mechanism info; 0 if modules disagree on it.
 var offered = []struct {
 	size uint
 	spec hsm.KeySpec

@@ -11,20 +11,20 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A pairing is what is known of the public key of an object. Which one belongs to a private key is proved: a CKA_ID may
-// stand on several keys, and who takes two keys for one destroys both.
+// A pairing holds what is known of an object's public key. That of a private key is verified: several keys may have
+// one CKA_ID, and mistaking two keys for one would destroy both.
 type pairing struct {
-	kind   string    // type or curve of a key that can prove itself, and of public keys
+	kind   string    // type or curve of a public key, or of a private key that can be verified
 	public []byte    // SubjectPublicKeyInfo; of a private key in doubt the only one that could be its own, or none
 	doubt  hsm.Doubt // of private keys
 	proof  proof     // of one whose public key was not found yet
-	beside bool      // a proved public key was on the token then
+	beside bool      // a verified public key was on the token then
 }
 
 // onCurve reports whether the key signs by ECDSA, where the public key can be computed from a signature.
 func (p pairing) onCurve() bool { return pubkey.Params(p.kind) != nil }
 
-// itself is what an object says of its public key.
+// itself returns the pairing that an object's own attributes give.
 func (o object) itself() pairing {
 	switch kt, _ := o.ulong(pkcs11.CKA_KEY_TYPE); {
 	case o.class == pkcs11.CKO_CERTIFICATE:
@@ -44,14 +44,14 @@ func (o object) itself() pairing {
 	return pairing{}
 }
 
-// provingTime bounds how long the keys of a listing may prove themselves in one go. An HSM of 10 ms for a signature would
-// take longer for 5,000 keys than the daemon waits; the next look goes on with the rest.
+// provingTime bounds the verification of keys in one listing. At 10 ms for a signature, 5,000 keys would take longer
+// than the daemon waits; the next listing continues with the rest.
 var provingTime = 10 * time.Second
 
-// failedPause is how long after a failure of the module a key is asked again.
+// failedPause is the delay before a key is verified again after a failure of the module.
 const failedPause = time.Minute
 
-// pair finds the public key of each private key that has not proved yet which it is.
+// pair finds the public key of each private key that is not verified yet.
 func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 	on := publicKeys(c.objects)
 	var todo []pkcs11.ObjectHandle
@@ -60,7 +60,7 @@ func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 			todo = append(todo, h)
 		}
 	}
-	// Those whose ID does not tell go first: until they have proved themselves they are listed under no public key.
+	// Keys with an ambiguous ID go first: until they are verified, they are listed under no public key.
 	slices.SortFunc(todo, func(a, b pkcs11.ObjectHandle) int {
 		return len(on.presumed(c.objects[a])) - len(on.presumed(c.objects[b]))
 	})
@@ -70,7 +70,7 @@ func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 		o := c.objects[h]
 		switch code := o.doubt.Code; {
 		case code == hsm.DoubtAsks || code == hsm.DoubtUnable || code == hsm.DoubtFailed && began.Before(due):
-			o.public = nil // it is as it was, and what stands beside it may be other
+			o.public = nil // the key is unchanged, but the objects with its ID may differ
 		case time.Since(began) > provingTime:
 			o.pairing = pairing{kind: o.kind, doubt: hsm.Doubt{Code: hsm.DoubtLater}, proof: o.proof}
 		default:
@@ -89,8 +89,8 @@ func (w *worker) pair(s pkcs11.SessionHandle, c *listing) {
 	presume(c.objects, todo, on)
 }
 
-// presume lists a key in doubt under the public key that nothing else claims and that alone has its ID, as all programs
-// do. So a key whose HSM fails for a moment does not seem to be another one.
+// presume lists an unverified key under the only public key with its ID, if no other key claims it, as other programs
+// do. So a key does not appear to be another one when its HSM fails briefly.
 func presume(objects map[pkcs11.ObjectHandle]object, todo []pkcs11.ObjectHandle, on *publics) {
 	if !slices.ContainsFunc(todo, func(h pkcs11.ObjectHandle) bool { return objects[h].doubt.Code != 0 }) {
 		return
@@ -161,7 +161,7 @@ func (w *worker) identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o objec
 	return result
 }
 
-// match finds the public key that fits a proof, made in some way.
+// match finds the public key that matches a proof, which ask has created.
 func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, ask way, on *publics) ([]byte, error) {
 	switch {
 	case len(p.secret) > 0:
@@ -177,8 +177,8 @@ func (w *worker) match(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, 
 	return nil, nil
 }
 
-// signer computes the public key of an ECDSA signature. Of the two that it may be, one is on the token; where none is, a
-// second signature tells.
+// signer recovers the public key from an ECDSA signature. It picks the one of the two candidates that is on the token;
+// if neither is, a second signature decides.
 func (w *worker) signer(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object, p proof, ask way, on *publics) ([]byte, error) {
 	keys := pubkey.Signers(o.kind, p.signing.digest(p.message), p.signature)
 	known := slices.DeleteFunc(slices.Clone(keys), func(k *pubkey.Key) bool { return !on.there[string(k.DER())] })
@@ -195,8 +195,8 @@ func (w *worker) signer(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object,
 	return known[0].DER(), nil
 }
 
-// told is the public key that a private key names. PKCS#11 has no such attribute for EC keys, and many HSMs give it all the
-// same. CKA_PUBLIC_KEY_INFO is not asked for: programs may write there what they like.
+// told returns the public key in the attributes of a private key. PKCS#11 defines none for EC keys, but many HSMs provide
+// one. CKA_PUBLIC_KEY_INFO is not read, because programs may write anything there.
 func (w *worker) told(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) []byte {
 	var values map[uint][]byte
 	err := w.reading(func() (err error) {

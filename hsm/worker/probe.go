@@ -4,8 +4,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// probe asks what the module has. C_InitToken is not among what it asks for: that takes no session, and may destroy a token
-// whatever it is given.
+// probe queries the module's capabilities. It never calls C_InitToken, which needs no session and may destroy a token.
 func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 	w.mu.Lock()
 	busy := len(w.open) > 0
@@ -22,7 +21,7 @@ func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 		for _, t := range reply.Info.Tokens {
 			list, err := w.ctx.GetMechanismList(t.SlotID)
 			if err != nil {
-				continue // the token went away, or tells nothing before it is initialized
+				continue // the token is gone, or reports nothing before it is initialized
 			}
 			for _, m := range list {
 				reply.Mechanisms[t.SlotID] = append(reply.Mechanisms[t.SlotID], m.Mechanism)

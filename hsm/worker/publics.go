@@ -9,7 +9,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// publics are the public keys on a token: those of public key objects and those in certificates.
+// publics indexes the public keys on a token, from public key objects and certificates.
 type publics struct {
 	there  map[string]bool     // by SubjectPublicKeyInfo
 	kinds  map[string][][]byte // by kind
@@ -19,10 +19,10 @@ type publics struct {
 	secrets map[place][]byte  // by kind and by what our own key agrees on with them
 }
 
-// A place is a kind of key and what some of that kind have in common, such as a CKA_ID.
+// A place is an index key: a kind of key and a value that some keys of that kind share, such as a CKA_ID.
 type place struct{ kind, common string }
 
-// tenants are the keys of a kind with one CKA_ID.
+// tenants holds the keys of one kind that share a CKA_ID.
 type tenants struct {
 	private int
 	public  [][]byte
@@ -57,7 +57,7 @@ func publicKeys(objects map[pkcs11.ObjectHandle]object) *publics {
 	return on
 }
 
-// presumed is the only public key that has the ID of a private key, where that is the only private key with the ID.
+// presumed returns the only public key with the ID of a private key, if no other private key has that ID.
 func (on *publics) presumed(o object) []byte {
 	id := string(o.values[pkcs11.CKA_ID])
 	if t := on.places[place{o.kind, id}]; id != "" && t != nil && t.private == 1 && len(t.public) == 1 {
@@ -66,7 +66,7 @@ func (on *publics) presumed(o object) []byte {
 	return nil
 }
 
-// near lists the public keys that a private key may have, those with its ID first.
+// near returns the candidates for the public key of a private key, those with its ID first.
 func (on *publics) near(o object) [][]byte {
 	var first [][]byte
 	if t := on.places[place{o.kind, string(o.values[pkcs11.CKA_ID])}]; t != nil {
@@ -75,7 +75,7 @@ func (on *publics) near(o object) [][]byte {
 	return slices.Concat(first, on.kinds[o.kind])
 }
 
-// modulus finds an RSA key by its modulus: some private keys do not tell their public exponent.
+// modulus finds an RSA key by its modulus: some private keys do not report their public exponent.
 func (on *publics) modulus(n []byte) []byte {
 	if on.moduli == nil {
 		on.moduli = map[string][]byte{}

@@ -14,7 +14,7 @@ import (
 // Package keys are opened here in order to be wrapped for another receiver: by the backup key, a master escrow key or a relay.
 // Where the profile says SoftOAEP, this process does the RSA-OAEP. It has the module's memory anyway.
 
-// relayBits is the size of a relay's RSA key, as of transport keys.
+// relayBits is the size of a relay's RSA key, the same as that of transport keys.
 const relayBits = 3072
 
 // An openingKey opens package keys of one scheme.

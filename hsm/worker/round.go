@@ -2,18 +2,18 @@ package worker
 
 import "github.com/miekg/pkcs11"
 
-// wholeEach is how many rounds it takes to read every object whole once. Attributes other than names, such as usages
+// wholeEach is the number of rounds in which every object is read in full once. Attributes other than names, such as usages
 // and dates, seldom change, and add a tenth to the cost of a round this way.
 const wholeEach = 64
 
-// besideEach is how many rounds it takes to compare the names of all public keys, certificates and data objects. Those of a key
+// besideEach is the number of rounds in which the names of all public keys, certificates and data objects are compared. Those of a key
 // that changed are compared at once, so only a new name of a certificate alone is noticed later.
 const besideEach = 4
 
-// fewObjects is how many objects are all read whole after a write to the token. In SoftHSM that takes 40 ms.
+// fewObjects is the largest token that is read in full after a write. In SoftHSM that takes 40 ms.
 const fewObjects = 256
 
-// A check is how much of an object is read.
+// A check selects how much of an object is read.
 type check int
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// oaep is RSA-OAEP as SchemeRSA has it: SHA-256 for both of its hashes, and no label.
+// oaep returns the RSA-OAEP mechanism of SchemeRSA: SHA-256 for both hashes, and no label.
 func oaep() []*pkcs11.Mechanism {
 	return mechanism(pkcs11.CKM_RSA_PKCS_OAEP, pkcs11.NewOAEPParams(pkcs11.CKM_SHA256, pkcs11.CKG_MGF1_SHA256, pkcs11.CKZ_DATA_SPECIFIED, nil))
 }
@@ -30,7 +30,7 @@ func (w *worker) wrapForRSA(s pkcs11.SessionHandle, transport []byte, key pkcs11
 	return blob, nil
 }
 
-// testRSA wraps and opens package keys by SchemeRSA. What software has wrapped shows that the token means the same by it.
+// testRSA wraps and opens package keys by SchemeRSA. A key that is wrapped in software shows that the token is compatible.
 func (w *worker) testRSA(s pkcs11.SessionHandle) (only string, err error) {
 	err = w.adding(func() error {
 		public, private, err := w.generateIn(s, hsm.KeySpec{Type: "RSA", Bits: 2048, Usage: hsm.UseUnwrap}, false)
@@ -68,7 +68,7 @@ func (w *worker) testRSA(s pkcs11.SessionHandle) (only string, err error) {
 	return only, err
 }
 
-// opensKnown opens a package key that is known, and with it a known secret.
+// opensKnown unwraps a known package key, and with it a known secret.
 func (w *worker) opensKnown(s pkcs11.SessionHandle, transport pkcs11.ObjectHandle, packageKey []byte) error {
 	tr := &transfer{session: s}
 	if err := w.unwrapPackageKey(tr, oaep(), transport, packageKey); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A secretType is a type of secret keys that can prove themselves by a MAC: the check value.
+// A secretType is a type of secret keys that can be verified by a MAC: the check value.
 type secretType struct {
 	name    string
 	keyType uint
@@ -29,7 +29,7 @@ var secretTypes = []secretType{
 	{"HMAC-SHA512", pkcs11.CKK_SHA512_HMAC, pkcs11.CKM_SHA512_HMAC},
 }
 
-// hmacBlock is how many bytes of a key HMAC uses as they are, filled up with zeros (RFC 2104); longer ones are hashed. With
+// hmacBlock is the longest key that HMAC pads with zeros (RFC 2104); longer ones are hashed. With
 // SHA-384 and SHA-512 it is twice as many.
 const hmacBlock = 64
 
@@ -42,7 +42,7 @@ func secretTypeOf(keyType uint) (secretType, bool) {
 	return secretType{}, false
 }
 
-// keyTypeOf is CKA_KEY_TYPE of a type's name.
+// keyTypeOf returns the CKA_KEY_TYPE for the name of a type.
 func keyTypeOf(name string) (uint, bool) {
 	switch name {
 	case "RSA":
@@ -63,9 +63,9 @@ func keyTypeOf(name string) (uint, bool) {
 	return uint(n), err == nil
 }
 
-// standIn is the type of a second key with the value of a secret key of some bytes, which makes the MAC that the key itself
-// cannot make: because it is too short for that in this module, is restricted to other mechanisms, or does no MACs at all. When
-// they wrap, some modules fill values up to a multiple of 8 bytes with zeros; HMAC does so anyway, so the MAC is the same.
+// standIn returns the type of a substitute key with the same value as a secret key of size bytes. It computes the MAC if the key
+// itself is too short for this module, is restricted to other mechanisms, or supports no MACs. When they wrap, some
+// modules pad values with zeros to a multiple of 8 bytes; HMAC does so anyway, so the MAC is the same.
 func standIn(size int) (secretType, error) {
 	switch {
 	case size >= 32:
@@ -129,7 +129,7 @@ func (w *worker) standInFor(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) ([]by
 	}
 	defer w.ctx.DestroyObject(s, kek)
 	var check []byte
-	// SoftHSM 2.7 fills a short secret up only with the second mechanism. Its check value must stay what it was in 2.6.
+	// SoftHSM 2.7 pads a short secret only with the second mechanism. Its check value must stay what it was in 2.6.
 	for _, by := range []uint{w.kwp(s), pkcs11.CKM_AES_KEY_WRAP} {
 		var blob []byte
 		if blob, err = w.direct.wrapKey(s, by, kek, h, hsm.MaxWrapped); err != nil {
@@ -142,7 +142,7 @@ func (w *worker) standInFor(s pkcs11.SessionHandle, h pkcs11.ObjectHandle) ([]by
 	return check, err
 }
 
-// standInCheck is the check value of the secret in a blob. The caller holds the lock for writing.
+// standInCheck returns the check value of the secret in a blob. The caller holds the lock for writing.
 func (w *worker) standInCheck(s pkcs11.SessionHandle, by uint, kek pkcs11.ObjectHandle, blob []byte) ([]byte, error) {
 	t, err := standIn(len(blob) - 8)
 	if err != nil {
@@ -156,7 +156,7 @@ func (w *worker) standInCheck(s pkcs11.SessionHandle, by uint, kek pkcs11.Object
 	return w.macWith(s, h, t.mac)
 }
 
-// proveSecret lets an opened secret key make its check value, or a stand-in that is opened from the same blob.
+// proveSecret computes the check value of an unwrapped secret key, or of a stand-in that is unwrapped from the same blob.
 func (w *worker) proveSecret(tr *transfer, h pkcs11.ObjectHandle, k hsm.Incoming) ([]byte, error) {
 	kt, _ := keyTypeOf(k.Type)
 	t, _ := secretTypeOf(kt)

@@ -68,7 +68,7 @@ func signMechanism(m hsm.Method) (*pkcs11.Mechanism, error) {
 	return pkcs11.NewMechanism(pkcs11.CKM_RSA_PKCS_PSS, pkcs11.NewPSSParams(hash.mechanism, hash.mgf, uint(m.Salt))), nil
 }
 
-// randomPart is how much is requested in one call: small devices limit the size of their answers.
+// randomPart is the number of bytes requested in one call: small devices limit the size of their responses.
 const randomPart = 1024
 
 func (w *worker) random(a hsm.RandomArgs) (hsm.BytesReply, error) {

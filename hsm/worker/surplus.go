@@ -7,16 +7,16 @@ import (
 )
 
 // SoftHSM unlocks the file of an object before it has written the last buffer. A process that reads a file of more than 4 KB just
-// then takes the object for damaged, and does not read it again until somebody changes it. Only a new process finds it.
+// then treats the object as damaged, and does not read it again until it changes. Only a new process finds it.
 
-// A surplus follows the files of a token for which a search finds no object.
+// A surplus tracks the files of a token for which a search finds no object.
 type surplus struct {
 	files, found int
 	due          time.Time // when these numbers have lasted longer than any write; zero if there is nothing to report
 	reported     int       // files that stay, such as those that a crash has left, are reported once
 }
 
-// note takes the result of a search.
+// note records the result of a search.
 func (s *surplus) note(files, found int, now time.Time) {
 	s.reported = max(0, min(s.reported, files-found))
 	switch {
@@ -28,7 +28,7 @@ func (s *surplus) note(files, found int, now time.Time) {
 	s.files, s.found = files, found
 }
 
-// lasts reports, once, that a look which began at some time confirmed a surplus.
+// lasts reports, once, that a listing which started at began has confirmed a surplus.
 func (s *surplus) lasts(began time.Time) bool {
 	if s.due.IsZero() || began.Before(s.due) {
 		return false

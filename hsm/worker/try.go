@@ -5,7 +5,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// try opens what an export has wrapped or an import brings, as session objects that prove themselves and are gone.
+// try unwraps the keys of an export or import as session objects, verifies them, and destroys them.
 func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	var reply hsm.UnwrapReply
 	tr, err := w.inProgress(a.Session)
@@ -43,7 +43,7 @@ func (w *worker) try(a hsm.UnwrapArgs) (hsm.UnwrapReply, error) {
 	return reply, nil
 }
 
-// reopenPackageKey has the package key of an export open keys: it may only wrap them where it was made. The caller holds the lock.
+// reopenPackageKey makes the package key of an export usable for unwrapping; the original may only wrap. The caller holds the lock.
 func (w *worker) reopenPackageKey(tr, back *transfer) error {
 	kek, err := w.ctx.GenerateKey(tr.session, mechanism(pkcs11.CKM_AES_KEY_GEN, nil),
 		sessionSecret(pkcs11.CKK_AES, hsm.UseWrap|hsm.UseUnwrap, attr(pkcs11.CKA_VALUE_LEN, 32), attr(pkcs11.CKA_EXTRACTABLE, false)))

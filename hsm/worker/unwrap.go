@@ -9,9 +9,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// unwrapKey is C_UnwrapKey for a sensitive key, and makes sure that the key is protected as the template says. openCryptoki makes
-// every key that it unwraps readable and extractable, and its version 3.27 refuses CKA_EXTRACTABLE=true all the same. The caller holds
-// the lock.
+// unwrapKey calls C_UnwrapKey for a sensitive key, and ensures that the key is protected as the template says. openCryptoki makes
+// every unwrapped key readable and extractable, yet its version 3.27 refuses CKA_EXTRACTABLE=true. The caller holds the lock.
 func (w *worker) unwrapKey(s pkcs11.SessionHandle, by []*pkcs11.Mechanism, kek pkcs11.ObjectHandle, blob []byte, a attributes) (pkcs11.ObjectHandle, error) {
 	i := slices.IndexFunc(a, func(a *pkcs11.Attribute) bool { return a.Type == pkcs11.CKA_EXTRACTABLE && a.Value[0] != 0 })
 	extractable := i >= 0

@@ -9,14 +9,13 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// part is how many objects are read under one lock. Calls that write wait meanwhile, and those that read behind them: in
-// SoftHSM about 10 ms.
+// part is the number of objects read under one lock, which takes about 10 ms in SoftHSM. Writers wait, and readers behind them.
 const part = 256
 
 // hurry divides the time for a round when there is already a change to report.
 const hurry = 10
 
-// mostNamesakes is how many objects may share a label that still names a key. Some programs give one label to all keys.
+// mostNamesakes limits how many objects may share a label that still identifies a key. Some programs give one label to all keys.
 const mostNamesakes = 16
 
 // The attributes that readNames compares.
@@ -62,7 +61,7 @@ func (u *update) dropMissing(handles []pkcs11.ObjectHandle) {
 	}
 }
 
-// readAll reads some objects whole, and discards what was concluded from all.
+// readAll reads the objects in full, and discards all earlier conclusions.
 func (u *update) readAll(handles []pkcs11.ObjectHandle) {
 	u.each(handles, func(h pkcs11.ObjectHandle) { u.read(h, readWhole) })
 	for h, o := range u.c.objects {
@@ -74,7 +73,7 @@ func (u *update) readAll(handles []pkcs11.ObjectHandle) {
 	}
 }
 
-// readKeys reads some known keys whole, and the objects with their public keys.
+// readKeys reads known keys in full, and the objects with their public keys.
 func (u *update) readKeys(keys []hsm.Ref) {
 	wanted, publics := map[hsm.Ref]bool{}, map[string]bool{}
 	for _, ref := range keys {
@@ -213,7 +212,7 @@ func (u *update) note(o object) {
 	}
 }
 
-// renamed reports whether an object is called something else now. The caller holds the lock.
+// renamed reports whether the names of an object have changed. The caller holds the lock.
 func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object) bool {
 	types := namesOfOthers
 	if o.isKey() {
@@ -223,9 +222,9 @@ func (w *worker) renamed(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object
 	return err != nil || slices.ContainsFunc(types, func(t uint) bool { return !bytes.Equal(values[t], o.values[t]) })
 }
 
-// again reads an object whole. What is new, or other than before, is read once more later; what was whole and can be
-// read in parts only is being written, and stays what it was until it is clear that it stays so. Where the module fails to
-// read it, that is clear only when it can.
+// again reads an object in full. A new or changed object is read once more later. An object that was complete and is now
+// only partly readable is being written, so it keeps its old value until the new state has lasted. If the module fails
+// to read it, the old value stays until a read succeeds.
 func (w *worker) again(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was object, known bool, now time.Time) object {
 	o := w.readAgain(s, h, was)
 	switch {

@@ -19,7 +19,7 @@ func (w *worker) using(serial string, f func(pkcs11.SessionHandle) error) error 
 			w.keepSession(serial, t, s)
 			return nil
 		}
-		w.ctx.CloseSession(s) // the device may have ended it: a new one tells what is wrong
+		w.ctx.CloseSession(s) // the device may have ended it; a new session shows the real error
 	}
 	s, err := w.ctx.OpenSession(t.slot, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION)
 	if err != nil {

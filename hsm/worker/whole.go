@@ -13,12 +13,11 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// Some tokens do what SchemeRSA takes in one step only, by CKM_RSA_AES_KEY_WRAP: RSA-OAEP of a new AES key, followed by the key that
-// is wrapped under that. Some of them have no session objects either. What is needed for a moment is on the token then, by a name
-// that the next log-in recognizes.
+// Some tokens support SchemeRSA only in one step, by CKM_RSA_AES_KEY_WRAP: RSA-OAEP of a new AES key, followed by the key that
+// is wrapped under that. Some of them have no session objects either. Temporary objects are then stored on the token, under
+// a name that the next login recognizes.
 
-// leftBehind is how long an object by that name must stay before it counts as left by a process that was killed: another node may
-// see the same token, and is at work there.
+// leftBehind is the time after which such an object counts as left by a killed process: another node may be using the same token.
 const leftBehind = 2 * time.Second
 
 var temporaryName = attributes{attr(pkcs11.CKA_ID, []byte(hsm.Temporary)), attr(pkcs11.CKA_LABEL, hsm.Temporary)}
@@ -51,8 +50,8 @@ func (w *worker) sweepTemporary(s pkcs11.SessionHandle) error {
 	return err
 }
 
-// temporary creates something for a moment, in the session where the token can do that. The caller removes it in any case: some
-// tokens keep what was meant for the session. It holds the lock for writing.
+// temporary creates a temporary object, in the session if the token can do that. The caller holds the lock for writing, and
+// must always destroy the object: some tokens keep session objects.
 func temporary(create func(token bool) error) error {
 	err := create(false)
 	if err != nil && create(true) == nil {
@@ -85,7 +84,7 @@ func (w *worker) receiverKey(s pkcs11.SessionHandle, transport []byte) (h pkcs11
 	return h, nil
 }
 
-// algorithm is what some tokens must be told of a private key that they unwrap, although the blob says it.
+// algorithm returns the attributes that some tokens need to unwrap a private key, although the blob has them.
 func algorithm(k hsm.Key) (attributes, error) {
 	_, numbers, err := publicAttributes(k.Public, k.Params)
 	if err != nil {
@@ -97,8 +96,8 @@ func algorithm(k hsm.Key) (attributes, error) {
 	return numbers[:1], nil // CKA_EC_PARAMS
 }
 
-// openRSA makes ready what a package key opens that was wrapped by RSA-OAEP. Where the token cannot unwrap that alone, each key is
-// opened together with it. The caller holds the lock for writing.
+// openRSA prepares unwrapping with a package key that was wrapped by RSA-OAEP. If the token cannot unwrap that alone, each key is
+// unwrapped together with it. The caller holds the lock for writing.
 func (w *worker) openRSA(tr *transfer, transport pkcs11.ObjectHandle, packageKey []byte) error {
 	for _, h := range []pkcs11.ObjectHandle{tr.private, tr.secret} { // of the key before
 		if h != 0 {
@@ -116,7 +115,7 @@ func (w *worker) openRSA(tr *transfer, transport pkcs11.ObjectHandle, packageKey
 	return nil
 }
 
-// openHead makes ready what opens a key that came with a package key of its own.
+// openHead prepares unwrapping a key that has its own package key.
 func (w *worker) openHead(tr *transfer, k hsm.Incoming) error {
 	if tr.scheme != hsm.SchemeWhole {
 		return nil
@@ -127,7 +126,7 @@ func (w *worker) openHead(tr *transfer, k hsm.Incoming) error {
 	return w.writing(func() error { return w.openRSA(tr, tr.transport, k.Head) })
 }
 
-// opener is what opens a key: the package key, or the transport key with both parts of the blob.
+// opener returns the arguments for unwrapping a key: the package key, or the transport key with both parts of the blob.
 func (w *worker) opener(tr *transfer, k hsm.Incoming) (by []*pkcs11.Mechanism, key pkcs11.ObjectHandle, blob []byte) {
 	switch {
 	case tr.head != nil:
@@ -162,7 +161,7 @@ func (w *worker) testWhole(s pkcs11.SessionHandle) (t *wholeTest, only string, e
 	return t, only, err
 }
 
-// end removes what the test has made.
+// end destroys the objects that the test has created.
 func (t *wholeTest) end() {
 	t.w.writing(func() error {
 		for _, h := range t.made {
@@ -191,7 +190,7 @@ func (t *wholeTest) generate(spec hsm.KeySpec) (key pkcs11.ObjectHandle, public 
 	return key, public, err
 }
 
-// travel tries whether private keys of a kind can leave the token and come to it.
+// travel tests whether private keys of a kind can be sent and received.
 func (t *wholeTest) travel(spec hsm.KeySpec) (only string, err error) {
 	own := hsm.Incoming{Key: hsm.Key{Class: hsm.PrivateKey, Type: spec.Type, Curve: spec.Curve, Extractable: true}}
 	var sent error
@@ -231,7 +230,7 @@ func (t *wholeTest) wrap(spec hsm.KeySpec) (head, blob, public []byte, err error
 	return head, blob, public, err
 }
 
-// fromSoftware is a key as another HSM would send it.
+// fromSoftware returns a key as another HSM would send it.
 func (t *wholeTest) fromSoftware(spec hsm.KeySpec) (head, blob, public []byte, err error) {
 	plain, public, err := softwareKey(spec)
 	if err != nil {
@@ -250,7 +249,7 @@ func (t *wholeTest) open(k hsm.Incoming) error {
 	return err
 }
 
-// wrapWhole wraps a key by CKM_RSA_AES_KEY_WRAP and parts the result. The caller holds the lock.
+// wrapWhole wraps a key by CKM_RSA_AES_KEY_WRAP and splits the result. The caller holds the lock.
 func (w *worker) wrapWhole(s pkcs11.SessionHandle, receiver pkcs11.ObjectHandle, transport []byte, key pkcs11.ObjectHandle) (head, blob []byte, err error) {
 	size, err := rsaSize(transport)
 	if err != nil {

@@ -20,7 +20,7 @@ type Signer struct {
 	Key  *ecdsa.PrivateKey
 }
 
-// Sign makes a certificate from template, signed by parent (nil: self-signed).
+// Sign creates a certificate from template, signed by parent (nil: self-signed).
 func Sign(t testing.TB, template *x509.Certificate, curve elliptic.Curve, parent *Signer) *Signer {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(curve, rand.Reader)
@@ -48,19 +48,19 @@ func Sign(t testing.TB, template *x509.Certificate, curve elliptic.Curve, parent
 	return &Signer{cert, key}
 }
 
-// NewOwner makes an owner certificate (POC).
+// NewOwner creates an owner certificate (POC).
 func NewOwner(t testing.TB) *Signer {
 	return Sign(t, &x509.Certificate{Subject: pkix.Name{CommonName: "owner"}, IsCA: true, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageCertSign}, elliptic.P521(), nil)
 }
 
-// NewIdentity makes an identity certificate (PIC).
+// NewIdentity creates an identity certificate (PIC).
 func (owner *Signer) NewIdentity(t testing.TB, name string) *Signer {
 	return Sign(t, &x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 		KeyUsage: x509.KeyUsageCertSign}, elliptic.P521(), owner)
 }
 
-// NewLeaf makes a leaf certificate that names node of cluster c1. change may spoil it.
+// NewLeaf creates a leaf certificate for node in cluster c1. change may modify its template.
 func (identity *Signer) NewLeaf(t testing.TB, node string, change func(*x509.Certificate)) *tls.Certificate {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: node},

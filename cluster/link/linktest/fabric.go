@@ -1,4 +1,4 @@
-// Package linktest has what tests of connections between nodes need: certificates and addresses of nodes on loopback.
+// Package linktest provides certificates and loopback addresses for tests of connections between nodes.
 package linktest
 
 import (
@@ -23,12 +23,12 @@ type Fabric struct {
 	banned     map[string]bool
 }
 
-// NewFabric makes a fabric without nodes.
+// NewFabric returns a fabric without nodes.
 func NewFabric(t *testing.T) *Fabric {
 	return &Fabric{t: t, Owner: NewOwner(t), addresses: make(map[string]string), identities: make(map[string]*Signer), banned: make(map[string]bool)}
 }
 
-// Identity makes the identity certificate of a member, once.
+// Identity returns the identity certificate of a member, and creates it on first use.
 func (f *Fabric) Identity(name string) *Signer {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -38,7 +38,7 @@ func (f *Fabric) Identity(name string) *Signer {
 	return f.identities[name]
 }
 
-// Address is where a node is served.
+// Address returns the address on which a node is served.
 func (f *Fabric) Address(node string) (string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -58,7 +58,7 @@ func (f *Fabric) Admit(node string, identity *x509.Certificate) error {
 	return nil
 }
 
-// Ban has a node admitted no more, or again.
+// Ban sets whether Admit refuses a node.
 func (f *Fabric) Ban(node string, banned bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -72,14 +72,14 @@ func (f *Fabric) Move(node string, to *Signer) {
 	f.identities[node] = to
 }
 
-// Trust has another owner believed, too.
+// Trust adds a second trusted owner.
 func (f *Fabric) Trust(next *Signer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.next = next
 }
 
-// Owners are the owners that are believed.
+// Owners returns the trusted owners.
 func (f *Fabric) Owners() []*x509.Certificate {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -89,7 +89,7 @@ func (f *Fabric) Owners() []*x509.Certificate {
 	return []*x509.Certificate{f.Owner.Cert, f.next.Cert}
 }
 
-// Serve has serve accept connections for node on loopback, until end ends it with the test.
+// Serve runs serve on a loopback listener for node, and calls end when the test finishes.
 func (f *Fabric) Serve(t *testing.T, node string, serve func(net.Listener) error, end func() error) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

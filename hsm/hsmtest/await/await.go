@@ -1,4 +1,4 @@
-// Package await is how tests wait for what happens without them, where there is nothing to wait on.
+// Package await lets tests poll for conditions that have no event to wait on.
 package await
 
 import (
@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// Within asks again and again, and reports whether ok was true in time. The pauses grow with the wait, since some questions are
-// expensive: at most a tenth of it is wasted.
+// Within polls ok, and reports whether it became true in time. Some checks are expensive, so the pauses grow to a tenth of the wait.
 func Within(limit time.Duration, ok func() bool) bool {
 	for began := time.Now(); !ok(); {
 		waited := time.Since(began)
@@ -19,7 +18,7 @@ func Within(limit time.Duration, ok func() bool) bool {
 	return true
 }
 
-// Until is Within for what a test cannot go on without.
+// Until is like Within, but fails the test at the limit.
 func Until(t testing.TB, limit time.Duration, what string, ok func() bool) {
 	t.Helper()
 	if !Within(limit, ok) {
