@@ -169,4 +169,5 @@ func (c *Code) Vouch(cluster string, owner []byte) ([]byte, error) {
 var ErrCode = errors.New("this recovery code does not open this backup: a character is wrong, or the code is that of another cluster")
 
 // ErrOwner means that the recovery code opens a backup, but does not confirm its signer.
-var ErrOwner = errors.New("this recovery code does not confirm the owner certificate in this backup: the backup is forged, or the cluster got a new owner and nobody entered the recovery code after that")
+var ErrOwner = errors.New("this recovery code does not confirm the owner certificate in this backup: " +
+	"the backup is forged, or the cluster got a new owner and nobody entered the recovery code after that")

@@ -26,7 +26,8 @@ type compression struct {
 
 var compressions = []compression{
 	{name: "gzip", magic: "\x1f\x8b\x08", reader: gunzip, ended: func(err error) bool { return errors.Is(err, gzip.ErrHeader) }},
-	{name: "bzip2", magic: "BZh", reader: bzip2.NewReader, zipMethod: 12, ended: func(err error) bool { return strings.Contains(err.Error(), "in continuation file") }},
+	{name: "bzip2", magic: "BZh", reader: bzip2.NewReader, zipMethod: 12,
+		ended: func(err error) bool { return strings.Contains(err.Error(), "in continuation file") }},
 	{name: "zstd", magic: "\x28\xb5\x2f\xfd", reader: unzstd, zipMethod: 93, ended: endOfZstd},
 	{name: "zstd", magic: "\x50\x2a\x4d\x18", reader: unzstd, ended: endOfZstd}, // as pzstd begins
 	{name: "xz", magic: "\xfd7zXZ\x00", command: "xz -dc FILE > backup.tar"},

@@ -137,7 +137,8 @@ func decodeManifest(text []byte) (m Manifest, err error) {
 		return m, fmt.Errorf("manifest.json is damaged: %.200w", err)
 	}
 	if version.Format != Format {
-		return m, fmt.Errorf("this backup has the format %.40q, and this version of Keyferry reads %s: restore it with the version that created it, or a later one", version.Format, Format)
+		return m, fmt.Errorf("this backup has the format %.40q, and this version of Keyferry reads %s: "+
+			"restore it with the version that created it, or a later one", version.Format, Format)
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()

@@ -95,7 +95,8 @@ func (d *Desk) Take(text []byte, by string, now time.Time, expected func(Asked) 
 	defer d.mu.Unlock()
 	i := d.find(by, now, answer.Answers)
 	if i < 0 || !expected(d.asked[i].Asked) {
-		return Taken{}, errors.New("this answer is for another request, or for one that has been answered or has expired: let the card answer the request that is shown now")
+		return Taken{}, errors.New("this answer is for another request, or for one that has been answered or has expired: " +
+			"let the card answer the request that is shown now")
 	}
 	p := d.asked[i]
 	if !p.Accepts(answer.Point) {

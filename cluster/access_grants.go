@@ -179,7 +179,8 @@ func (s Slot) tokens() (grants []access.Grant) {
 		grants = append(grants, token...)
 	}
 	for _, p := range s.Custody {
-		grants = append(grants, access.Grant{Way: access.Custodians, Name: strconv.Itoa(p.Generation), Members: p.Holders(), Together: p.Threshold, Cards: p.Cards, Terms: p.Check})
+		grants = append(grants, access.Grant{Way: access.Custodians, Name: strconv.Itoa(p.Generation),
+			Members: p.Holders(), Together: p.Threshold, Cards: p.Cards, Terms: p.Check})
 	}
 	return inSlot(s.Label, grants)
 }

@@ -122,7 +122,8 @@ func setsCredential(cmd Command) bool {
 	switch c := cmd.(type) {
 	case *PutAccount:
 		return c.New
-	case *ResetPassword, *AddSigningClient, *ChangeSigningClient, *ResumeSigningClient, *IssueClientCode, *SetRecoveryCode, *ProtectBackups, *PutBackupCard, *RemoveBackupCard, *HandOverCard, *ReplaceOwner:
+	case *ResetPassword, *AddSigningClient, *ChangeSigningClient, *ResumeSigningClient, *IssueClientCode,
+		*SetRecoveryCode, *ProtectBackups, *PutBackupCard, *RemoveBackupCard, *HandOverCard, *ReplaceOwner:
 		return true
 	case *AddInvite: // root on the new node is a console
 		return true

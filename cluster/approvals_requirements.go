@@ -23,7 +23,8 @@ type Requirement struct {
 func (s *State) Requirements(a Approval) (list []Requirement) {
 	for _, p := range s.rules(a) {
 		needs := a.needs(p)
-		list = append(list, Requirement{Act: p.Act, Officer: p != s.Policies[p.Act], Role: p.Role, Signed: p.Signed, Has: needs - s.missing(a, []Policy{p}), Needs: needs})
+		list = append(list, Requirement{Act: p.Act, Officer: p != s.Policies[p.Act], Role: p.Role,
+			Signed: p.Signed, Has: needs - s.missing(a, []Policy{p}), Needs: needs})
 	}
 	return list
 }

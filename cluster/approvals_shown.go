@@ -66,7 +66,8 @@ func (s *State) gainsDigest(cmd Command, m Meta) string {
 	for _, c := range s.gains(cmd, m) {
 		if c.Way != access.Copy && !c.Eased() {
 			sum := sha256.Sum256([]byte(c.Terms))
-			lines = append(lines, terms(append([]string{string(c.Way), c.Name, c.Node, c.Token, c.From, strconv.Itoa(c.Together), hex.EncodeToString(sum[:])}, c.Members...)...))
+			lines = append(lines, terms(append([]string{string(c.Way), c.Name, c.Node, c.Token, c.From,
+				strconv.Itoa(c.Together), hex.EncodeToString(sum[:])}, c.Members...)...))
 		}
 	}
 	slices.Sort(lines)

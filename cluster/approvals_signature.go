@@ -28,8 +28,10 @@ func (s *Signature) validate() error {
 	if s == nil {
 		return nil
 	}
-	return check(checkRange("the size of a passkey's id", len(s.Passkey), 1, maxCredential), checkRange("the size of the client data", len(s.Client), 1, maxClientData),
-		checkRange("the size of the authenticator data", len(s.Authenticator), minAuthenticator, maxClientData), checkRange("the size of a signature", len(s.Signature), 1, maxPublicKey))
+	return check(checkRange("the size of a passkey's id", len(s.Passkey), 1, maxCredential),
+		checkRange("the size of the client data", len(s.Client), 1, maxClientData),
+		checkRange("the size of the authenticator data", len(s.Authenticator), minAuthenticator, maxClientData),
+		checkRange("the size of a signature", len(s.Signature), 1, maxPublicKey))
 }
 
 // Console returns the origin of the page on which it was signed, as the browser reported it.

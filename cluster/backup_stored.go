@@ -59,7 +59,8 @@ func (c *ReportBackedUp) validate() error {
 			return err
 		}
 	}
-	return check(checkLabel(c.Slot), checkRange("number of backups", len(c.Files), 0, MaxStoredFiles), checkRange("number of keys in backups", marks, 0, MaxKeyMarks))
+	return check(checkLabel(c.Slot), checkRange("number of backups", len(c.Files), 0, MaxStoredFiles),
+		checkRange("number of keys in backups", marks, 0, MaxKeyMarks))
 }
 
 func (c *ReportBackedUp) apply(s *State, m Meta) error {

@@ -297,7 +297,8 @@ func (c *HandOverCard) describe() (string, string) {
 }
 
 func (c *HandOverCard) validate() error {
-	return check(checkPoint(c.Point), checkAccountName(c.Account), checkText("the former holder", c.From, maxHolder), checkText("the name of the person who has the card", c.Holder, maxHolder))
+	return check(checkPoint(c.Point), checkAccountName(c.Account), checkText("the former holder", c.From, maxHolder),
+		checkText("the name of the person who has the card", c.Holder, maxHolder))
 }
 
 func (c *HandOverCard) apply(s *State, m Meta) error {

@@ -287,7 +287,8 @@ func (c *PutEscrowed) validate() error {
 	if sum := sha256.Sum256(e.Wrapped); len(e.Wrapped) == 0 || hex.EncodeToString(sum[:]) != e.SHA256 {
 		return errorf(Invalid, "the SHA-256 of the wrapped key is wrong")
 	}
-	return check(checkToken("key fingerprint", c.Key), checkLabel(e.Slot), checkText("key label", e.Label, maxKeyLabel), checkText("key type", e.Type, maxKeyType), checkOneOf("use of a key", e.Use, KeyKinds()...),
+	return check(checkToken("key fingerprint", c.Key), checkLabel(e.Slot), checkText("key label", e.Label, maxKeyLabel),
+		checkText("key type", e.Type, maxKeyType), checkOneOf("use of a key", e.Use, KeyKinds()...),
 		checkToken("fingerprint of the master escrow key", e.Master), checkRange("size of the wrapped key", len(e.Wrapped), 1, maxMLDSA))
 }
 

@@ -177,7 +177,8 @@ func (c *KeepCertificate) validate() error {
 			return err
 		}
 	}
-	return check(checkText("author", r.By, maxText), checkLabel(r.Slot), checkToken("key fingerprint", r.Key), checkOneOf("kind of record", r.As, sorted(keptPerKey)...),
+	return check(checkText("author", r.By, maxText), checkLabel(r.Slot), checkToken("key fingerprint", r.Key),
+		checkOneOf("kind of record", r.As, sorted(keptPerKey)...),
 		checkRange("number of certificates", len(r.DER), least, most), checkRange("size of the certificates", r.size(), 0, MaxKeptSize))
 }
 
@@ -194,7 +195,8 @@ var recordedBy = map[string][]string{
 func (s *State) Recording(node string, r CertificateRecord) (latest Act, found bool) {
 	for _, id := range sorted(s.Acts) {
 		act := s.Acts[id]
-		if act.Node == node && slices.Contains(recordedBy[r.As], act.Act) && !act.Started.Before(latest.Started) && Authorize(s, act.Actor, node, MayManageKeys, r.Slot) == nil {
+		if act.Node == node && slices.Contains(recordedBy[r.As], act.Act) && !act.Started.Before(latest.Started) &&
+			Authorize(s, act.Actor, node, MayManageKeys, r.Slot) == nil {
 			latest, found = act, true
 		}
 	}

@@ -60,7 +60,8 @@ func checkDeletions(p SyncPolicy) error {
 	case !p.ByItself():
 		return errorf(Invalid, "deletions can be followed only where keys are synchronized: with %s, keep the keys", ByHand)
 	case p.Deletions < minDeletions || p.Deletions > maxDeletions:
-		return errorf(Invalid, "deletions follow after %s at the earliest and %s at the latest, not after %d seconds", delayWords(minDeletions), delayWords(maxDeletions), p.Deletions)
+		return errorf(Invalid, "deletions follow after %s at the earliest and %s at the latest, not after %d seconds",
+			delayWords(minDeletions), delayWords(maxDeletions), p.Deletions)
 	}
 	return nil
 }
@@ -101,11 +102,13 @@ func (s *State) deleted(c *ReportKeys, held *Inventory, m Meta) {
 			}
 		}
 		s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done, Alert: AlertLoss,
-			Detail: clipTo(fmt.Sprintf("most keys are gone from the token of node/%s at once, so no other node follows before a person says so: %s", m.Node, what), maxText-10)})
+			Detail: clipTo(fmt.Sprintf("most keys are gone from the token of node/%s at once, so no other node follows before a person says so: %s",
+				m.Node, what), maxText-10)})
 		return
 	}
 	s.record(m, Entry{Act: actDeleted, Object: "slot/" + c.Slot, Result: Done,
-		Detail: clipTo(fmt.Sprintf("by another program on node/%s; other nodes follow at %s, unless somebody keeps it: %s", m.Node, due.UTC().Format(time.RFC3339), what), maxText-10)})
+		Detail: clipTo(fmt.Sprintf("by another program on node/%s; other nodes follow at %s, unless somebody keeps it: %s",
+			m.Node, due.UTC().Format(time.RFC3339), what), maxText-10)})
 }
 
 // isLoss reports whether a token has lost so many keys that it looks damaged.
@@ -192,7 +195,8 @@ func (s *State) appears(slot, fp string, m Meta) {
 		inv.stay(fp)
 		s.Keys = with(s.Keys, slot, with(s.Keys[slot], node, inv))
 	}
-	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done, Detail: "key " + fp + " was created again on node/" + m.Node + ", so its deletion is not followed"})
+	s.record(m, Entry{Act: keysKeep, Object: "slot/" + slot, Result: Done,
+		Detail: "key " + fp + " was created again on node/" + m.Node + ", so its deletion is not followed"})
 }
 
 // FollowDeletion is a node's confirmation that a key which a program has deleted there is still gone after the delay. The
@@ -263,7 +267,8 @@ func (s *State) follow(slot, fp, deletedOn string, m Meta) error {
 		return err
 	}
 	s.record(m, Entry{Act: keyFollow, Object: "slot/" + slot, Result: Done,
-		Detail: clipTo(fmt.Sprintf("key %s (%s), which another program has deleted on node/%s at %s, is destroyed on %s", g.Key.Label, fp, deletedOn, g.At.UTC().Format(time.RFC3339), fewNames(sorted(d.Nodes))), maxText-10)})
+		Detail: clipTo(fmt.Sprintf("key %s (%s), which another program has deleted on node/%s at %s, is destroyed on %s",
+			g.Key.Label, fp, deletedOn, g.At.UTC().Format(time.RFC3339), fewNames(sorted(d.Nodes))), maxText-10)})
 	return nil
 }
 

@@ -206,7 +206,8 @@ func (s *State) welcome(slot *Slot, seat *Seat, origins []Slot, created Act) {
 		s.initialized(slot, seat)
 	}
 	if created.Reclaims { // it left before the cluster remembered tokens, or was forgotten
-		slot.Former.Tokens = append(slices.Clip(slot.Former.Tokens), FormerToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: Generated, Time: created.Started})
+		slot.Former.Tokens = append(slices.Clip(slot.Former.Tokens),
+			FormerToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: Generated, Time: created.Started})
 		seat.From = ListOf(append(seat.From.Items(), slot.ID())...)
 	}
 }

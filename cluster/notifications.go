@@ -78,12 +78,14 @@ func (c *RecordNotices) validate() error {
 			return err
 		}
 	}
-	return check(checkRange("number of recipients", len(c.Recipients), 0, MaxRecipients), checkRange("number of notices", len(c.Put)+len(c.Drop), 0, MaxNoticeChanges))
+	return check(checkRange("number of recipients", len(c.Recipients), 0, MaxRecipients),
+		checkRange("number of notices", len(c.Put)+len(c.Drop), 0, MaxNoticeChanges))
 }
 
 func (n Notice) validate() error {
 	return check(checkToken("ID of the problem", n.ID), checkToken("kind of the problem", n.Kind), checkSeverity(n.Severity),
-		checkText("node", n.Node, maxText), checkText("subject", n.Subject, maxText), checkText("witness", n.Witness, maxText), checkText("removed node", n.Removed, maxText),
+		checkText("node", n.Node, maxText), checkText("subject", n.Subject, maxText),
+		checkText("witness", n.Witness, maxText), checkText("removed node", n.Removed, maxText),
 		checkInstant("beginning", n.Began), checkInstant("end", n.Ended), checkRecipients(n.Told), checkRecipients(n.Owed))
 }
 

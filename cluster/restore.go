@@ -166,7 +166,8 @@ func (s *State) goOn(r Restoring, m Meta) error {
 func (s *State) endActs(from string, m Meta) {
 	for _, id := range sorted(s.Acts) {
 		act := s.Acts[id]
-		e := Entry{Act: act.Act, Object: act.Object, ActID: id, Result: Failed, Detail: "it was under way on node " + act.Node + " when the backup was created; the restored cluster does not have its result"}
+		e := Entry{Act: act.Act, Object: act.Object, ActID: id, Result: Failed,
+			Detail: "it was under way on node " + act.Node + " when the backup was created; the restored cluster does not have its result"}
 		if act.Act == backupCreate && act.Node == from {
 			e.Result, e.Detail = Done, "the backup from which the cluster was restored"
 		}

@@ -76,7 +76,8 @@ func (s *State) CheckRestorers(open []string) error {
 	if len(r.Instead) > 0 {
 		instead = " (others with the same role: " + strings.Join(r.Instead, ", ") + ")"
 	}
-	return errorf(Denied, "more people have to restore together: add %s%s. Otherwise the restore could not be finished, since %s", strings.Join(r.Needed, ", "), instead, first)
+	return errorf(Denied, "more people have to restore together: add %s%s. Otherwise the restore could not be finished, since %s",
+		strings.Join(r.Needed, ", "), instead, first)
 }
 
 // A restoreStep is an action that users take after a restore.
@@ -96,7 +97,8 @@ func (b blocked) String() string {
 	if b.policy.Signed {
 		how = " with passkeys"
 	}
-	return fmt.Sprintf("%s needs %s by the role %s%s, besides the person who asks (policy on %s)", b.what, plural(b.policy.Needs, "approval"), b.policy.Role, how, b.policy.Act)
+	return fmt.Sprintf("%s needs %s by the role %s%s, besides the person who asks (policy on %s)",
+		b.what, plural(b.policy.Needs, "approval"), b.policy.Role, how, b.policy.Act)
 }
 
 // rehearsalNode is the placeholder for the name of the restored node.

@@ -106,7 +106,8 @@ func (c *DismissItem) Kind() string               { return restoreDismiss }
 func (c *DismissItem) describe() (string, string) { return "checklist/" + c.Item, c.Reason }
 
 func (c *DismissItem) validate() error {
-	if err := checkOneOf("item of the checklist", c.Item, ItemModules, ItemSlots, ItemKeys, ItemAccounts, ItemClients, ItemNodes, ItemOwner, ItemBackup); err != nil {
+	if err := checkOneOf("item of the checklist", c.Item, ItemModules, ItemSlots, ItemKeys,
+		ItemAccounts, ItemClients, ItemNodes, ItemOwner, ItemBackup); err != nil {
 		return err
 	}
 	switch {
@@ -152,7 +153,8 @@ func (c *DismissItem) apply(s *State, m Meta) error {
 		}
 		after.Slots = with(after.Slots, c.Slot, slot)
 	}
-	after.Dismissed = append(slices.Clip(after.Dismissed), Dismissal{Item: c.Item, Slot: c.Slot, Keys: len(c.Keys), Time: m.Time, By: m.Actor.String(), Reason: c.Reason})
+	after.Dismissed = append(slices.Clip(after.Dismissed),
+		Dismissal{Item: c.Item, Slot: c.Slot, Keys: len(c.Keys), Time: m.Time, By: m.Actor.String(), Reason: c.Reason})
 	s.Backup.After = &after
 	for _, detail := range details {
 		s.record(m, Entry{Act: restoreDismiss, Object: "checklist/" + c.Item, Result: Done, Detail: detail})

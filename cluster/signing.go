@@ -91,8 +91,9 @@ func (c *AddSigningClient) describe() (string, string) {
 	case c.Client.Certificate != "":
 		by = "certificate " + c.Client.Certificate
 	}
-	return "signing-client/" + c.Client.Name, fmt.Sprintf("signs with %s of slot %s until %s, by %s", keys, c.Client.Slot, c.Client.Until.UTC().Format(time.RFC3339), by) +
-		withRights(c.Client.Rights)
+	return "signing-client/" + c.Client.Name,
+		fmt.Sprintf("signs with %s of slot %s until %s, by %s", keys, c.Client.Slot, c.Client.Until.UTC().Format(time.RFC3339), by) +
+			withRights(c.Client.Rights)
 }
 
 func (c *AddSigningClient) validate() error {
@@ -301,7 +302,8 @@ func (c *ReportSigned) apply(s *State, m Meta) error {
 			key = fmt.Sprintf("key %s (%s)", k.Label, k.Key)
 		}
 		count += k.Count
-		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Done, Detail: clipTo(fmt.Sprintf("%s with %s since %s", plural(k.Count, what), key, c.Since.UTC().Format(time.RFC3339)), maxText-10)})
+		s.record(m, Entry{Act: c.Kind(), Object: object, Result: Done,
+			Detail: clipTo(fmt.Sprintf("%s with %s since %s", plural(k.Count, what), key, c.Since.UTC().Format(time.RFC3339)), maxText-10)})
 	}
 	p, ok := s.SigningClients[c.Client]
 	if !ok || c.Decrypted {

@@ -99,7 +99,8 @@ func levelWord(level int) string {
 }
 
 func (c *SetLevel) validate() error {
-	return check(checkLabel(c.Slot), checkName("node name", c.Node), checkLine("token serial", c.Serial, maxSerial), checkRange("security level", c.Level, 0, LevelHighest))
+	return check(checkLabel(c.Slot), checkName("node name", c.Node), checkLine("token serial", c.Serial, maxSerial),
+		checkRange("security level", c.Level, 0, LevelHighest))
 }
 
 func (c *SetLevel) apply(s *State, _ Meta) error {

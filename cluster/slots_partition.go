@@ -190,7 +190,8 @@ func (c *SetPartition) validate() error {
 			return errorf(Invalid, "the account %q is there twice", name)
 		}
 	}
-	return check(checkLabel(c.Slot), checkText("the display name", c.Name, 4*maxSlotName), checkOneOf("accounts", c.Accounts, AllAccounts, SelectedAccounts, NoAccounts),
+	return check(checkLabel(c.Slot), checkText("the display name", c.Name, 4*maxSlotName),
+		checkOneOf("accounts", c.Accounts, AllAccounts, SelectedAccounts, NoAccounts),
 		checkRange("the number of accounts", len(c.Selected), 0, maxAccounts))
 }
 

@@ -61,8 +61,9 @@ func (s *State) retired(slot Slot, node string, m Meta) Slot {
 	if s.Protocol() < protocolAccess {
 		return slot
 	}
-	slot.Former.Tokens = append(slot.Former.without(node, seat.Serial), FormerToken{Node: node, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted,
-		Level: seat.Level, Waited: seat.Waits, Keys: len(held.Keys), Listed: !held.Reported.IsZero(), Time: m.Time})
+	slot.Former.Tokens = append(slot.Former.without(node, seat.Serial),
+		FormerToken{Node: node, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted,
+			Level: seat.Level, Waited: seat.Waits, Keys: len(held.Keys), Listed: !held.Reported.IsZero(), Time: m.Time})
 	keys := formerKeys(maps.Clone(slot.Former.Keys))
 	for fp, h := range held.Keys {
 		if !s.takesPartWith(slot, fp) {

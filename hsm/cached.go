@@ -185,9 +185,11 @@ func (m *Module) noteBehind(err error, hides bool) {
 		m.cache.behind.Store(nil)
 		return
 	}
-	why := fmt.Sprintf("The module shows changes by other programs only after a restart, which is not possible now: %v. Keyferry tries again. If this remains, %s.", err, restartAdvice)
+	why := fmt.Sprintf("The module shows changes by other programs only after a restart, which is not possible now: %v. "+
+		"Keyferry tries again. If this remains, %s.", err, restartAdvice)
 	if refused(err) {
-		why = fmt.Sprintf("The module shows changes by other programs only after a restart, and a slot would not open again: %v. Deactivate that slot, and enter its new code.", err)
+		why = fmt.Sprintf("The module shows changes by other programs only after a restart, and a slot would not open again: %v. "+
+			"Deactivate that slot, and enter its new code.", err)
 	}
 	if before := m.cache.behind.Swap(&why); before == nil || *before != why {
 		m.cfg.Log.Warn("changes by other programs may not be listed", "error", err)

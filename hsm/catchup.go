@@ -18,7 +18,8 @@ const (
 var errInUse = errors.New("it is in use")
 
 // harmless lists the operations that a restart may follow safely: their callers list the objects again and retry.
-var harmless = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpPublic: true, OpContents: true, OpSign: true, OpDecrypt: true, OpRandom: true, OpAgree: true}
+var harmless = map[string]bool{OpInfo: true, OpObjects: true, OpGlance: true, OpGlanced: true, OpPublic: true,
+	OpContents: true, OpSign: true, OpDecrypt: true, OpRandom: true, OpAgree: true}
 
 // An objectSet identifies objects by their content, since handles differ between children.
 type objectSet map[seenObject]bool

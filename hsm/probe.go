@@ -73,7 +73,8 @@ func (m *Module) Probe(ctx context.Context) (Probe, error) {
 // probe converts the reply, and omits everything that identifies the module's owner.
 func (r ProbeReply) probe() Probe {
 	i := r.Info
-	p := Probe{Manufacturer: i.Manufacturer, Description: i.Description, Version: i.Version, Cryptoki: i.Cryptoki, Maker: MakerOf(i), Missing: append([]string{}, r.Missing...), Tokens: []ProbedToken{}}
+	p := Probe{Manufacturer: i.Manufacturer, Description: i.Description, Version: i.Version, Cryptoki: i.Cryptoki,
+		Maker: MakerOf(i), Missing: append([]string{}, r.Missing...), Tokens: []ProbedToken{}}
 	p.profile = ProfileOf(i)
 	p.Source = p.profile.Source
 	for _, t := range i.Tokens {
@@ -189,7 +190,9 @@ func (p *Probe) judgeCache(add func(string, string, ...string)) {
 	case cachesOnCard:
 		add(what, Fails, cardAdvice)
 	case mayCache:
-		add(what, Unknown, fmt.Sprintf("If the module caches its objects, Keyferry finds that out within %.0f minutes of a new public key or certificate, and then restarts the module when they have changed.", unknownPause.Minutes()))
+		add(what, Unknown, fmt.Sprintf("If the module caches its objects, "+
+			"Keyferry finds that out within %.0f minutes of a new public key or certificate, and then restarts the module when they have changed.",
+			unknownPause.Minutes()))
 	}
 }
 

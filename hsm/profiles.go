@@ -25,7 +25,8 @@ var profiles = []Profile{
 		Maker:  Maker{Name: "NSS softoken", Measured: true, Software: true, Guide: "softhsm-and-nss"},
 		Source: "tested with the version in Debian", words: []string{"mozilla"},
 		Complete: true, cache: neverCaches,
-		Quirks: Quirks{KWP: keyWrapKWP, ECPoint: nssDatabase, NoUsages: true, NoMechanisms: true, NoSeal: true, NoData: true, NoEdwards: true, OneToken: "NSS Certificate DB"},
+		Quirks: Quirks{KWP: keyWrapKWP, ECPoint: nssDatabase, NoUsages: true, NoMechanisms: true,
+			NoSeal: true, NoData: true, NoEdwards: true, OneToken: "NSS Certificate DB"},
 	},
 	{
 		Maker: Maker{Name: "Thales ProtectServer", Guide: "other-devices",
@@ -34,9 +35,12 @@ var profiles = []Profile{
 	},
 	{
 		Maker: Maker{Name: "Thales Luna", Guide: "thales-luna",
-			Tokens:  "The HSM's officer creates partitions.",
-			Code:    "The first code of a partition has to be changed before anything else works.",
-			Send:    "New partitions let private keys go to other Luna HSMs only. To have Keyferry copy keys from here, switch partition policy 1 (private key wrapping) on and 0 (private key cloning) off. This ends HA groups and backups to a Luna Backup HSM. Check in the maker's documentation first which of these changes delete the keys in the partition.",
+			Tokens: "The HSM's officer creates partitions.",
+			Code:   "The first code of a partition has to be changed before anything else works.",
+			Send: "New partitions let private keys go to other Luna HSMs only. To have Keyferry copy keys from here, " +
+				"switch partition policy 1 (private key wrapping) on and 0 (private key cloning) off. " +
+				"This ends HA groups and backups to a Luna Backup HSM. " +
+				"Check in the maker's documentation first which of these changes delete the keys in the partition.",
 			Receive: "Partition policies 2 and 6 (unwrapping of private and secret keys) must be on.",
 			Own:     "An HA group copies keys between Luna HSMs."},
 		Source: "the manual of Luna 7, and the samples in ThalesGroup/luna-samples", words: []string{"chrystoki", "luna"},
@@ -69,7 +73,8 @@ var profiles = []Profile{
 			Named:  ByUser,
 			form:   regexp.MustCompile(`^[^:]+:.`),
 			Own:    "The HSMs of a cluster copy keys between them."},
-		Source: "the samples in aws-samples/aws-cloudhsm-pkcs11-examples, and the guides in microsoft/MicrosoftAzureCloudHSM", words: []string{"cloudhsm", "cloud hsm", "cavium", "marvell", "liquidsecurity"},
+		Source: "the samples in aws-samples/aws-cloudhsm-pkcs11-examples, and the guides in microsoft/MicrosoftAzureCloudHSM",
+		words:  []string{"cloudhsm", "cloud hsm", "cavium", "marvell", "liquidsecurity"},
 	},
 	{
 		Maker: Maker{Name: "YubiHSM 2", Guide: "yubihsm-2",
@@ -121,8 +126,10 @@ var profiles = []Profile{
 		KeysStay: true, cache: caches,
 		Quirks: Quirks{NoOwnKeys: true, SharedUsages: true, RSADecrypts: true, NoP521: true, KeepsLoaded: true},
 		advice: map[uint]string{
-			rvGeneralError: "The TPM may have no room for more objects. Use its resource manager (TPM2_PKCS11_TCTI=device:/dev/tpmrm0), and restart the machine to free the room",
-			rvPINLocked:    "A TPM goes into lockout after wrong codes or power cuts. Wait until that ends, or clear it with tpm2_dictionarylockout, then try the code again",
+			rvGeneralError: "The TPM may have no room for more objects. " +
+				"Use its resource manager (TPM2_PKCS11_TCTI=device:/dev/tpmrm0), and restart the machine to free the room",
+			rvPINLocked: "A TPM goes into lockout after wrong codes or power cuts. " +
+				"Wait until that ends, or clear it with tpm2_dictionarylockout, then try the code again",
 		},
 	},
 	{

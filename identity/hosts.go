@@ -62,7 +62,8 @@ func requestWith(subject pkix.Name, identity crypto.Signer, hosts []string) ([]b
 	if err != nil {
 		return nil, err
 	}
-	info, err := asn1.Marshal(requestInfo{Subject: asn1.RawValue{FullBytes: name}, Key: asn1.RawValue{FullBytes: key}, Attributes: []asn1.RawValue{{FullBytes: attribute}}})
+	info, err := asn1.Marshal(requestInfo{Subject: asn1.RawValue{FullBytes: name},
+		Key: asn1.RawValue{FullBytes: key}, Attributes: []asn1.RawValue{{FullBytes: attribute}}})
 	if err != nil {
 		return nil, err
 	}

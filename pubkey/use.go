@@ -43,7 +43,8 @@ func UseOfCertificate(der []byte) (u Use, err error) {
 	}
 	for !extensions.Empty() {
 		var extension, id, value, content cryptobyte.String
-		if !extensions.ReadASN1(&extension, asn1.SEQUENCE) || !extension.ReadASN1(&id, asn1.OBJECT_IDENTIFIER) || !extension.SkipOptionalASN1(asn1.BOOLEAN) || !extension.ReadASN1(&value, asn1.OCTET_STRING) {
+		if !extensions.ReadASN1(&extension, asn1.SEQUENCE) || !extension.ReadASN1(&id, asn1.OBJECT_IDENTIFIER) ||
+			!extension.SkipOptionalASN1(asn1.BOOLEAN) || !extension.ReadASN1(&value, asn1.OCTET_STRING) {
 			return u, errNoCertificate
 		}
 		if !bytes.Equal(id, basicConstraints) && !bytes.Equal(id, extendedKeyUsage) {

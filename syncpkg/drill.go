@@ -93,7 +93,8 @@ func (d *Drill) validate() error {
 }
 
 func (k DrilledKey) validate() error {
-	for _, err := range []error{checkName(k.Slot, MaxSlot), checkHex(k.Fingerprint, sha256.Size), checkText(k.ID, MaxReason), checkText(k.Label, MaxReason), checkText(k.Error, MaxReason)} {
+	for _, err := range []error{checkName(k.Slot, MaxSlot), checkHex(k.Fingerprint, sha256.Size),
+		checkText(k.ID, MaxReason), checkText(k.Label, MaxReason), checkText(k.Error, MaxReason)} {
 		if err != nil {
 			return fmt.Errorf("a text of it %w", err)
 		}

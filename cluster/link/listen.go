@@ -114,7 +114,8 @@ func (l *Link) serverConfig(p *peer) *tls.Config {
 	}
 	generation := l.cfg.Generation()
 	members := &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: []string{inGeneration(protoRaft, generation), inGeneration(protoHTTP, generation), inGeneration(protoWatch, generation)},
+		MinVersion:     tls.VersionTLS13,
+		NextProtos:     []string{inGeneration(protoRaft, generation), inGeneration(protoHTTP, generation), inGeneration(protoWatch, generation)},
 		GetCertificate: certificate, SessionTicketsDisabled: true,
 		ClientAuth: tls.RequireAnyClientCert,
 		VerifyConnection: func(cs tls.ConnectionState) (err error) {

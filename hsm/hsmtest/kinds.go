@@ -43,8 +43,9 @@ func (f *Foreign) CreateKinds() (n int) {
 	}
 	secret := func(id string, keyType uint, size int, more Template) {
 		n++
-		f.CreateFrom(with(with(private, Template{pkcs11.CKA_CLASS: pkcs11.CKO_SECRET_KEY, pkcs11.CKA_KEY_TYPE: keyType, pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: "key " + id,
-			pkcs11.CKA_VALUE: bytes.Repeat([]byte{byte(size)}, size), pkcs11.CKA_VERIFY: true}), more))
+		f.CreateFrom(with(with(private,
+			Template{pkcs11.CKA_CLASS: pkcs11.CKO_SECRET_KEY, pkcs11.CKA_KEY_TYPE: keyType, pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: "key " + id,
+				pkcs11.CKA_VALUE: bytes.Repeat([]byte{byte(size)}, size), pkcs11.CKA_VERIFY: true}), more))
 	}
 	for _, curve := range []string{"P-224", "secp256k1", "brainpoolP256r1", "brainpoolP384r1", "brainpoolP512t1"} {
 		pair(curve, pkcs11.CKM_EC_KEY_PAIR_GEN, Template{pkcs11.CKA_EC_PARAMS: pubkey.Params(curve)}, nil)
@@ -54,9 +55,12 @@ func (f *Foreign) CreateKinds() (n int) {
 	pair("latin-1", pkcs11.CKM_EC_KEY_PAIR_GEN, p256, Template{pkcs11.CKA_LABEL: "Schl\xfcssel "})
 	pair("no label", pkcs11.CKM_EC_KEY_PAIR_GEN, with(p256, Template{pkcs11.CKA_LABEL: ""}), Template{pkcs11.CKA_LABEL: ""})
 	pair("derives", pkcs11.CKM_EC_KEY_PAIR_GEN, p256, Template{pkcs11.CKA_SIGN: false, pkcs11.CKA_DERIVE: true})
-	pair("guarded", pkcs11.CKM_EC_KEY_PAIR_GEN, with(p256, Template{pkcs11.CKA_MODIFIABLE: false}), Template{pkcs11.CKA_MODIFIABLE: false, pkcs11.CKA_COPYABLE: false, pkcs11.CKA_DESTROYABLE: false})
+	pair("guarded", pkcs11.CKM_EC_KEY_PAIR_GEN, with(p256, Template{pkcs11.CKA_MODIFIABLE: false}),
+		Template{pkcs11.CKA_MODIFIABLE: false, pkcs11.CKA_COPYABLE: false, pkcs11.CKA_DESTROYABLE: false})
 	pair("without log-in", pkcs11.CKM_EC_KEY_PAIR_GEN, p256, Template{pkcs11.CKA_PRIVATE: false})
-	pair("public names", pkcs11.CKM_EC_KEY_PAIR_GEN, with(p256, Template{pkcs11.CKA_LABEL: "of its own", pkcs11.CKA_DERIVE: true, pkcs11.CKA_START_DATE: []byte("20260102"), pkcs11.CKA_SUBJECT: []byte{0x30, 0}}), nil)
+	pair("public names", pkcs11.CKM_EC_KEY_PAIR_GEN,
+		with(p256, Template{pkcs11.CKA_LABEL: "of its own", pkcs11.CKA_DERIVE: true,
+			pkcs11.CKA_START_DATE: []byte("20260102"), pkcs11.CKA_SUBJECT: []byte{0x30, 0}}), nil)
 	pair("large exponent", pkcs11.CKM_RSA_PKCS_KEY_PAIR_GEN, Template{pkcs11.CKA_MODULUS_BITS: 2048, pkcs11.CKA_PUBLIC_EXPONENT: []byte{1, 0, 0, 0, 1}}, nil)
 	pair(string(bytes.Repeat([]byte("long "), 60)), pkcs11.CKM_EC_KEY_PAIR_GEN, p256, nil)
 	if SoftHSM27(f.t) {

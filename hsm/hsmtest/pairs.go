@@ -44,7 +44,8 @@ func NewECPair(t testing.TB, curve elliptic.Curve) Pair {
 }
 
 // CKA_EC_PARAMS
-var ecParams = map[string]string{"P-256": "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", "P-384": "\x06\x05\x2b\x81\x04\x00\x22", "P-521": "\x06\x05\x2b\x81\x04\x00\x23"}
+var ecParams = map[string]string{"P-256": "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07",
+	"P-384": "\x06\x05\x2b\x81\x04\x00\x22", "P-521": "\x06\x05\x2b\x81\x04\x00\x23"}
 
 const (
 	edwards25519 = "\x13\x0cedwards25519"
@@ -56,7 +57,8 @@ const (
 func (p Pair) Halves(id, label string) (private, public Object) {
 	private = Object{pkcs11.CKA_CLASS: Number(pkcs11.CKO_PRIVATE_KEY), pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: label, pkcs11.CKA_PRIVATE: Flag(true),
 		pkcs11.CKA_SENSITIVE: Flag(false), pkcs11.CKA_EXTRACTABLE: Flag(true), pkcs11.CKA_SIGN: Flag(true), pkcs11.CKA_DERIVE: Flag(false)}
-	public = Object{pkcs11.CKA_CLASS: Number(pkcs11.CKO_PUBLIC_KEY), pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: label, pkcs11.CKA_PRIVATE: Flag(false), pkcs11.CKA_VERIFY: Flag(true)}
+	public = Object{pkcs11.CKA_CLASS: Number(pkcs11.CKO_PUBLIC_KEY), pkcs11.CKA_ID: id,
+		pkcs11.CKA_LABEL: label, pkcs11.CKA_PRIVATE: Flag(false), pkcs11.CKA_VERIFY: Flag(true)}
 	both := func(a uint, v string) { private[a], public[a] = v, v }
 	octets := func(b []byte) string { der, _ := asn1.Marshal(b); return string(der) }
 	switch key := p.Private.(type) {

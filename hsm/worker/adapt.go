@@ -61,7 +61,8 @@ func (v tokenView) certified(id []byte, ders [][]byte) bool {
 func (w *worker) adaptOne(s pkcs11.SessionHandle, view tokenView, h pkcs11.ObjectHandle, a hsm.Adaptation) error {
 	var refused error
 	if a.Key.Rules&hsm.NotModifiable != 0 && (!bytes.Equal(a.Like.ID, a.Key.ID) || a.Like.Label != a.Key.Label) {
-		refused = &hsm.Error{Code: hsm.Unsupported, Detail: "its label and ID cannot be changed (CKA_MODIFIABLE is false): remove it on this node, and restore it from another"}
+		refused = &hsm.Error{Code: hsm.Unsupported,
+			Detail: "its label and ID cannot be changed (CKA_MODIFIABLE is false): remove it on this node, and restore it from another"}
 		a.Like = withNames(a.Like, a.Key.ID, a.Key.Label)
 	}
 	own := view.companions(a.Key)

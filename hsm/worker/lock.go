@@ -25,7 +25,8 @@ type opening struct {
 func (w *worker) makeLock(a hsm.MakeLockArgs) (hsm.Lock, error) {
 	l := hsm.Lock{Need: a.Need}
 	if len(a.Holders) > hsm.MaxShares || a.Need < 1 || a.Need > len(a.Holders) {
-		return l, &hsm.Error{Code: hsm.BadInput, Object: "backup key", Detail: fmt.Sprintf("%d of %d shares are to open it; it can have %d", a.Need, len(a.Holders), hsm.MaxShares)}
+		return l, &hsm.Error{Code: hsm.BadInput, Object: "backup key",
+			Detail: fmt.Sprintf("%d of %d shares are to open it; it can have %d", a.Need, len(a.Holders), hsm.MaxShares)}
 	}
 	err := w.session(a.Serial, func(_ *openToken, s pkcs11.SessionHandle) error {
 		return w.writing(func() error { return w.lockNew(s, a, &l) })
@@ -107,7 +108,8 @@ func (w *worker) lockShare(s pkcs11.SessionHandle, public []byte, i int, share p
 }
 
 // under runs f with a key that is derived for this one use.
-func (w *worker) under(s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context []byte, u hsm.Usage, f func(pkcs11.ObjectHandle) ([]byte, error)) ([]byte, error) {
+func (w *worker) under(s pkcs11.SessionHandle, from pkcs11.ObjectHandle, context []byte,
+	u hsm.Usage, f func(pkcs11.ObjectHandle) ([]byte, error)) ([]byte, error) {
 	key, err := w.subKey(s, from, context, u)
 	if err != nil {
 		return nil, err

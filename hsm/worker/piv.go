@@ -101,7 +101,8 @@ func (w *worker) writePIV(a hsm.PIVWriteArgs) (reply hsm.PIVWriteReply, err erro
 				return &hsm.Error{Code: hsm.BadInput, Detail: "the certificate is not for the key in the PIV slot"}
 			}
 			write = func() error {
-				_, err := w.ctx.CreateObject(s, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE), attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_VALUE, a.Certificate)})
+				_, err := w.ctx.CreateObject(s, attributes{attr(pkcs11.CKA_CLASS, pkcs11.CKO_CERTIFICATE),
+					attr(pkcs11.CKA_TOKEN, true), attr(pkcs11.CKA_ID, id), attr(pkcs11.CKA_VALUE, a.Certificate)})
 				return err
 			}
 		}

@@ -41,7 +41,8 @@ func notRemoved(err, destroying error) error {
 	if e.Code == hsm.NotProved { // which says that the key was removed
 		e.Code = hsm.BadWrapped
 	}
-	e.Detail = strings.TrimPrefix(fmt.Sprintf("%s; an object of this import could not be removed, so check the token with the HSM's tools (%v)", e.Detail, failure("", destroying)), "; ")
+	e.Detail = strings.TrimPrefix(fmt.Sprintf("%s; an object of this import could not be removed, so check the token with the HSM's tools (%v)",
+		e.Detail, failure("", destroying)), "; ")
 	return &e
 }
 
@@ -64,7 +65,8 @@ func (w *worker) protect(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, extracta
 		}
 		w.unprotects.Store(true)
 		if !first || w.ctx.SetAttributeValue(s, h, lacking) != nil {
-			return o, &hsm.Error{Code: hsm.Unsupported, Detail: "it unwraps this key with less protection than the original has (CKA_SENSITIVE, CKA_EXTRACTABLE), and does not let that be changed"}
+			return o, &hsm.Error{Code: hsm.Unsupported,
+				Detail: "it unwraps this key with less protection than the original has (CKA_SENSITIVE, CKA_EXTRACTABLE), and does not let that be changed"}
 		}
 	}
 }
