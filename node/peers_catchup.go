@@ -13,7 +13,7 @@ import (
 // indexHeader carries the log index that the asking node has applied.
 const indexHeader = "Keyferry-Index"
 
-// lagLimit is how long a request waits for that index. A follower usually lags by 100 ms at most.
+// lagLimit limits the wait for that index. A follower usually lags by 100 ms at most.
 const lagLimit = time.Second
 
 // caughtUp delays a request until this node has applied the asking node's index, and so knows of a new signing client, for example.

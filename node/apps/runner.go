@@ -48,7 +48,7 @@ type plan struct {
 	heldSince time.Time // when it was first due
 }
 
-// holdPoll is how often a restart that waits for other nodes checks again. Which nodes answer is not part of the state.
+// holdPoll is the polling interval of a restart that waits for other nodes, because their health is not part of the state.
 const holdPoll = 500 * time.Millisecond
 
 // pauses are the delays between attempts. A transient failure passes within them; any other needs an operator.

@@ -26,7 +26,7 @@ const (
 const (
 	// protocolTurns is the first protocol with cluster.TakeTurn.
 	protocolTurns = 4
-	// turnMargin is how much longer a turn lasts than a restart may take. It covers the audit records and the report.
+	// turnMargin extends a turn beyond the timeout of a restart. It covers the audit records and the report.
 	turnMargin = time.Minute
 	// turnTimeout bounds how long a restart waits for the cluster's answer.
 	turnTimeout = 5 * time.Second

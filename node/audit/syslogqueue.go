@@ -29,7 +29,7 @@ const (
 	// maxQueued limits the disk space used while a sink is down: half a gigabyte, which lasts most clusters for years.
 	maxQueued = 500_000
 
-	// copyBatch is how many entries one transaction copies; saveEvery how far the cursor runs ahead of the
+	// copyBatch limits the entries of one transaction. saveEvery limits how far the cursor runs ahead of the
 	// one on disk while there is nothing to copy, to spare flushes.
 	copyBatch = 5000
 	saveEvery = 1000

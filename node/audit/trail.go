@@ -45,7 +45,7 @@ const (
 	// it is first audited, its creation takes one signature, and few follow.
 	signFirst = 5 * time.Second
 
-	// arrival is how long after a start the newest entries may still be missing.
+	// arrival is the time after a start in which the newest entries may still be missing.
 	arrival = 5 * time.Minute
 )
 
@@ -239,7 +239,7 @@ func (t *Trail) Sign(ctx context.Context, s *cluster.State) (err error) {
 	return err
 }
 
-// lastSignature is how long a node that stops tries to sign what is new: a busy disk may need some seconds.
+// lastSignature limits the signing of new entries when a node stops: a busy disk may need some seconds.
 const lastSignature = 5 * time.Second
 
 // SignLast signs the new entries when the node stops, if there is a quorum.

@@ -30,7 +30,7 @@ type AuditSigned struct {
 	Error string    `json:"error,omitempty"` // why the signature is invalid
 }
 
-// AlertWindow is how long an alert counts as recent.
+// AlertWindow is the period in which an alert counts as recent.
 const AlertWindow = 24 * time.Hour
 
 // Status describes the trail.

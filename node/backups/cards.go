@@ -17,7 +17,7 @@ import (
 
 // A smart card is registered by an answer that only it can give. A new backup key for registered cards does not need their presence.
 
-// cardWaits is how long a request to a card is valid.
+// cardWaits is the lifetime of a request to a card.
 const cardWaits = time.Hour
 
 // A CardRequest is a request that a user takes to the machine with the card.

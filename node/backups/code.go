@@ -13,7 +13,7 @@ import (
 // The recovery code is created on a node, shown once, and typed back from paper. Until then it is in this node's memory;
 // afterwards only on paper.
 
-// codeShown is how long a user has to write the recovery code down.
+// codeShown is the time that a user has to write the recovery code down.
 const codeShown = 30 * time.Minute
 
 // newCodes holds the recovery codes that were shown and not yet confirmed, by user.

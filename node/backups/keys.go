@@ -233,7 +233,7 @@ func (b *slotBackup) leave(why string) {
 	b.done++
 }
 
-// Batch is how many keys are wrapped and tested in a row; applications wait for the HSM that long.
+// Batch is the number of keys that are wrapped and tested in a row; applications wait for the HSM that long.
 const Batch = 16
 
 // pack creates one package.

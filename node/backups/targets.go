@@ -20,7 +20,7 @@ type target struct {
 
 	busy      sync.Mutex      // held while something is written there: a network disk may never answer
 	surveying sync.Mutex      // held while its files are compared with the catalog
-	listing   atomic.Bool     // see look
+	listing   atomic.Bool     // see target.scan
 	skipped   map[string]bool // files that surveys do not read again
 
 	run      cluster.BackupRun // guarded by Backups.mu, as is the rest

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// stallMost is how long a transfer may make no progress. Tests shorten it.
+// stallMost limits the time in which a transfer makes no progress. Tests shorten it.
 var stallMost = 5 * time.Minute
 
 // patient returns a context that is canceled if moved is not called for stallMost.

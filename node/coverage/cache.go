@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// CacheAge is how long a Cache keeps results that depend on the time, such as a package's expiry. A key that stops
+// CacheAge is the lifetime of cached results that depend on the time, such as a package's expiry. A key that stops
 // being present at a certain time is compared again at that time.
 const CacheAge = 10 * time.Second
 

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Presence is whether a node has a key.
+// Presence is the state of a key on a node.
 type Presence string
 
 // The states of a key on a node.
@@ -138,7 +138,7 @@ type comparison struct {
 	held    map[string]cluster.Inventory
 	names   map[name][]string // fingerprints of the keys that have it on some node
 	answers map[string]acts.Seen
-	found   map[question]string // cached results of another
+	found   map[question]string // cached results of otherKey
 
 	same   Tokens
 	groups [][]string // of same
@@ -155,7 +155,7 @@ func compareSlot(s *cluster.State, slot cluster.Slot, answers map[string]acts.Se
 		reports: entries.In(s, slot, now), now: now}
 }
 
-// A question is the key for a cached result of comparison.another.
+// A question is the key for a cached result of comparison.otherKey.
 type question struct {
 	name
 	node, holders string

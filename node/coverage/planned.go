@@ -16,7 +16,7 @@ type Plan struct {
 	Slot         string       `json:"slot"`
 	Receivers    []Receiver   `json:"receivers"`
 	Keys         []PlannedKey `json:"keys"`
-	Certificates bool         `json:"certificates"` // of those keys, which the receivers have: that is what they lack
+	Certificates bool         `json:"certificates"` // the package has only certificates, of keys that the receivers have
 }
 
 // Things names what a package brings of n keys.

@@ -115,7 +115,7 @@ func (c *comparison) unlisted(k *KeyCoverage, node, other string) (Presence, str
 		other, node, identity.TransportID)
 }
 
-// unlistedMost is how long the lists of nodes with the same token may differ. It exceeds the longest interval between
+// unlistedMost limits how long the lists of nodes with the same token may differ. It exceeds the longest interval between
 // scans, and the delay of most devices that copy keys themselves.
 const unlistedMost = 10 * time.Minute
 

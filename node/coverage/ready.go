@@ -48,9 +48,9 @@ type Lack struct {
 
 // Bounds of waiting for keys.
 const (
-	// MaxWaiters is how many can wait at a time: an application server has one for each key it is about to use.
+	// MaxWaiters limits the concurrent waits: an application server has one for each key it is about to use.
 	MaxWaiters = 64
-	// MaxWanted is how many keys one request can wait for.
+	// MaxWanted limits the keys that one request can wait for.
 	MaxWanted = 100
 	// WaitShare limits the cost of waiting: a check that takes 1 ms is followed by a pause of 100 ms, whatever changes.
 	WaitShare = 100

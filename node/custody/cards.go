@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// registerLife is how long a card has to answer a request to register.
+// registerLife is the lifetime of a request to register a card.
 const registerLife = time.Hour
 
 // Cards registers the smart cards of custodians, and hands cards over. Each step is a request that a card answers.

@@ -136,7 +136,7 @@ func (c *Custody) Withdraw(ctx context.Context, actor cluster.Actor, label strin
 	return err
 }
 
-// requestLife is how long custodians have to agree to a request.
+// requestLife is the time that custodians have to agree to a request.
 const requestLife = time.Hour
 
 // A request is a change that needs the secret, and so the shares of enough custodians. It exists only in this node's memory.

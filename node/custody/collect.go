@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// shareLife is how long shares are kept, counted from the first one.
+// shareLife is the lifetime of collected shares, counted from the first one.
 const shareLife = 15 * time.Minute
 
 // askedFor reports whether a need requires each custodian's explicit consent. Opening is implied by taking part, and the

@@ -31,7 +31,7 @@ const (
 	handCode   = "code"
 	handShares = "shares"
 
-	// handoverLife is how long a handover is valid: an activation ends within that or is given up.
+	// handoverLife is the lifetime of a handover: an activation ends within that or is given up.
 	handoverLife = replay.Life
 	// maxHandover bounds one: shares of two splits for each of 1,000 slots.
 	maxHandover = 1 << 20

@@ -180,7 +180,7 @@ func (o *HSMs) ask(ctx context.Context, due func(node string) bool, path string)
 // maxReport limits the size of a report. It fits a thousand tokens.
 const maxReport = 1 << 20
 
-// storeEvery is how often an unchanged report is stored again, to update its time.
+// storeEvery is the interval at which an unchanged report is stored again, to update its time.
 const storeEvery = time.Hour
 
 // keep stores a node's report, with the local time of receipt, because clocks differ.

@@ -30,16 +30,16 @@ type obstructed struct {
 }
 
 const (
-	// goneAfter is how long a key must be missing before it counts as removed. A program that changes the ID of the private
+	// goneAfter is the delay before a missing key counts as removed. A program that changes the ID of the private
 	// and then the public key leaves an unrecognizable key in between, and a removed key is not copied back automatically.
 	// The worker already retries for objects that a module fails to show while others write.
 	goneAfter = 60 * time.Millisecond
 
-	// bareFor is how long a new private key may lack its public key before it is reported. Programs create the two in turn,
+	// bareFor delays the report of a new private key without a public key. Programs create the two in turn,
 	// and without the second the key would briefly have another fingerprint.
 	bareFor = time.Second
 
-	// stuckFor is how long a key that its token refused to wrap is not tried again, unless the module is restarted.
+	// stuckFor is the delay before a key that its token refused to wrap is tried again, unless the module is restarted.
 	stuckFor = 10 * time.Minute
 )
 

@@ -21,7 +21,7 @@ type change struct {
 	Basis time.Time `json:"basis"` // Held.CertsSince of the report that it starts from
 }
 
-// loadChanges reads the changes of a slot that were not reported before the node stopped. The caller holds s.looking.
+// loadChanges reads the changes of a slot that were not reported before the node stopped. The caller holds s.scanMu.
 func (k *Keys) loadChanges(label string, s *scan) (err error) {
 	if s.changes != nil {
 		return nil
@@ -32,7 +32,7 @@ func (k *Keys) loadChanges(label string, s *scan) (err error) {
 	return err
 }
 
-// storeChanges replaces the changes of a slot. The caller holds s.looking.
+// storeChanges replaces the changes of a slot. The caller holds s.scanMu.
 func (k *Keys) storeChanges(label string, s *scan, changes map[string]change) (err error) {
 	if len(changes) == 0 {
 		err = k.h.Store.Drop(store.Changes, label)
@@ -45,7 +45,7 @@ func (k *Keys) storeChanges(label string, s *scan, changes map[string]change) (e
 	return err
 }
 
-// forgetChanges deletes the changes whose result the cluster knows. The caller holds s.looking.
+// forgetChanges deletes the changes whose result the cluster knows. The caller holds s.scanMu.
 func (k *Keys) forgetChanges(label string, s *scan) error {
 	state := k.h.State()
 	if err := k.follower.prune(state, k.h.Name()); err != nil || len(s.changes) == 0 {
@@ -62,7 +62,7 @@ func (k *Keys) forgetChanges(label string, s *scan) error {
 	return k.storeChanges(label, s, left)
 }
 
-// versioned returns a key that was seen on the token, with the versions of its parts. The caller holds s.looking.
+// versioned returns a key that was seen on the token, with the versions of its parts. The caller holds s.scanMu.
 func (k *Keys) versioned(state *cluster.State, reports *entries.Slot, label string, s *scan, h cluster.Held) cluster.Held {
 	me, fp := k.h.Name(), h.Fingerprint
 	known, listed := state.Keys[label][me].Keys[fp]
@@ -106,7 +106,7 @@ func (s *scan) stores(digest string) bool {
 	return slices.ContainsFunc(s.certificates, func(c hsm.Certificate) bool { return entries.Digest(c.DER) == digest })
 }
 
-// following reports whether this node, and no program, has removed the certificates of a key. The caller holds s.looking.
+// following reports whether this node, and no program, has removed the certificates of a key. The caller holds s.scanMu.
 func (k *Keys) following(label string, s *scan, h cluster.Held) bool {
 	if c, changing := s.changes[h.Fingerprint]; changing {
 		return !c.To.Certified()

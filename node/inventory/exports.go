@@ -33,7 +33,7 @@ func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []strin
 	return Listing{token, objects, k.h.State()}, err
 }
 
-// reread reads all attributes of some keys again, and brings the scan up to date. The caller holds s.looking.
+// reread reads all attributes of some keys again, and brings the scan up to date. The caller holds s.scanMu.
 func (k *Keys) reread(ctx context.Context, label string, s *scan, fingerprints []string) (*hsm.Token, hsm.Objects, error) {
 	token, err := k.tokenOf(label, s)
 	if err != nil {
@@ -51,7 +51,7 @@ func (k *Keys) reread(ctx context.Context, label string, s *scan, fingerprints [
 // could end after it, and report the earlier state as a new change.
 func (k *Keys) Pause(label string) (resume func()) { return k.lockScan(label).looking.Unlock }
 
-// lockScan returns the scan of a slot with scan.looking held.
+// lockScan returns the scan of a slot with its scanMu held.
 func (k *Keys) lockScan(label string) *scan {
 	k.mu.Lock()
 	s := k.scan(label)

@@ -146,7 +146,7 @@ func (k *Keys) tokenOf(label string, s *scan) (*hsm.Token, error) {
 	return token, nil
 }
 
-// lookNow scans a slot and reports to the cluster. The caller holds s.looking.
+// lookNow scans a slot and reports to the cluster. The caller holds s.scanMu.
 func (k *Keys) lookNow(ctx context.Context, label string, s *scan, depth hsm.Depth, limit time.Duration) (outcome, error) {
 	token, err := k.tokenOf(label, s)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // protocolKeyless is the first protocol in which nodes report certificates that belong to no key.
 const protocolKeyless = 4
 
-// keylessFor is how long a certificate must be without a key before it is reported. Programs store and rename a key and its
+// keylessFor delays the report of a certificate without a key. Programs store and rename a key and its
 // certificates one after the other.
 const keylessFor = 2 * time.Second
 

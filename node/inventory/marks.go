@@ -32,7 +32,7 @@ type mark struct {
 	Serial string   `json:"serial"` // of the token
 	Text   string   `json:"text"`
 	Next   string   `json:"next,omitempty"` // that is just being written, and may be there already
-	Keys   []string `json:"keys"`           // the keys that were seen with it: see covering
+	Keys   []string `json:"keys"`           // the keys that were seen with it: see markDigests
 }
 
 func (m mark) on(token *hsm.Token, own hsm.Key) bool {
@@ -61,7 +61,7 @@ type marks struct {
 	taking map[string]int // by slot: running removals by a user, which are not deletions by a program
 }
 
-// A markedSlot is a mark in memory. It is guarded by scan.looking.
+// A markedSlot is a mark in memory. It is guarded by slotScan.scanMu.
 type markedSlot struct {
 	mark
 	covered map[string]bool
@@ -163,7 +163,7 @@ func (m *marks) follows(s *cluster.State, label string) bool {
 }
 
 // renewMark writes a new mark on a token that has keys which the current one does not cover, and returns when to scan again. The
-// caller holds scan.looking.
+// caller holds slotScan.scanMu.
 func (m *marks) renewMark(ctx context.Context, label string, token *hsm.Token) (again time.Time, err error) {
 	s := m.h.State()
 	if m.taken(label) {
@@ -302,7 +302,7 @@ func random(n int) []byte {
 }
 
 // deleted returns those of prints whose key or certificates another program has certainly deleted from the token. ours
-// reports whether this node has removed the certificates itself. The caller holds scan.looking.
+// reports whether this node has removed the certificates itself. The caller holds slotScan.scanMu.
 func (m *marks) deleted(ctx context.Context, s *cluster.State, label string, token *hsm.Token, prints []string,
 	ours func(cluster.Held) bool) ([]string, error) {
 	if len(prints) == 0 || !m.follows(s, label) || m.taken(label) {

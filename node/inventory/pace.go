@@ -17,7 +17,7 @@ const (
 	lookSoon = 750 * time.Millisecond
 	// lookMost limits the pause between rounds, so that no slot is forgotten.
 	lookMost = 10 * time.Minute
-	// lookLimit is how long one scan compares names. A new key waits that long at most for a round.
+	// lookLimit limits how long one scan compares names. A new key waits that long at most for a round.
 	lookLimit = 100 * time.Millisecond
 	// lookShare is the share of a core for the rounds of all slots while nothing changes.
 	lookShare = 1.0 / 160
