@@ -29,7 +29,7 @@ type GetApplicationResponse struct {
 
 // An ApplicationState says why an application has not been restarted on a node yet.
 type ApplicationState struct {
-	Waits string    `json:"waits_for,omitempty"` // What the restart is waiting for.
+	Waits string    `json:"waits_for,omitempty"` // The condition that the restart is waiting for.
 	Again time.Time `json:"again,omitzero"`      // When a failed restart is repeated. It is known only for this node.
 	Hold  apps.Hold `json:"postponed,omitzero"`  // Why a restart that is due is postponed.
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/keyferry/keyferry/node/approvals"
 )
 
-// ListApprovals returns the waiting and recent requests for approval, the newest first. People approve
+// ListApprovals returns the waiting and recent requests for approval, the newest first. Users approve
 // and reject them in the console; the API cannot.
 var ListApprovals = declare[[]approvals.View](Spec{
 	Name: "ListApprovals", Summary: "List requests for approval",

@@ -16,7 +16,7 @@ var ListAuditEntries = declare[[]cluster.Entry](Spec{
 
 // ListAuditEntriesRequest is the request of ListAuditEntries.
 type ListAuditEntriesRequest struct {
-	Limit  uint64 `query:"limit" json:"-"`  // The most entries to return, from 1 to 1000. The default is 100.
+	Limit  uint64 `query:"limit" json:"-"`  // The maximum number of entries to return, from 1 to 1000. The default is 100.
 	Before uint64 `query:"before" json:"-"` // Only entries with a lower sequence number.
 	AuditFilter
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // GetBackupStatus returns the schedule, the last backups of all nodes, the smart cards and the
-// drills, and sums up which keys the stored backups restore.
+// drills, and summarizes which keys the stored backups restore.
 var GetBackupStatus = declare[backups.View](Spec{
 	Name: "GetBackupStatus", Summary: "Get the state of the cluster's backups",
 	Method: get, Path: "/backups", May: cluster.MayView, Reach: Network,

@@ -5,9 +5,9 @@ import (
 	"github.com/keyferry/keyferry/node/backups"
 )
 
-// These operations stay on the socket, because cards are credentials and no API token may change those.
+// These operations are socket-only, because cards are credentials and no API token may change those.
 
-// CreateCardRequest begins to register a smart card. The holder gives the text in "request" to
+// CreateCardRequest starts the registration of a smart card. The holder gives the text in "request" to
 // "keyferry card answer", and the same caller sends the answer to AddCard on this node within an hour.
 var CreateCardRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateCardRequest", Summary: "Begin to register a smart card",

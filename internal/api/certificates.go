@@ -17,7 +17,7 @@ var GetCertificate = declare[issuing.Status](Spec{
 
 // CreateCertificate signs a certificate for a key and stores it on the token. It is self-signed, or
 // signed by a CA key on this node, whose slot the caller must be allowed to manage, too. To renew a
-// certificate, give its SHA-256 in replaces: all that the request leaves out stays as it is.
+// certificate, give its SHA-256 in replaces: fields that the request omits keep their values.
 var CreateCertificate = declare[issuing.Certified](Spec{
 	Name: "CreateCertificate", Summary: "Create or renew the certificate of a key",
 	Method: post, Path: "/slots/:slot/key/:key/certificate", May: cluster.MayManageKeys, Reach: Network,
@@ -49,7 +49,7 @@ type CertificateOrder struct {
 	KeyRef
 	issuing.Order
 
-	// These hide the fields of Order, which cannot tell an empty value from an absent one.
+	// These shadow the fields of Order, which cannot distinguish an empty value from an absent one.
 
 	Organization *string  `json:"organization,omitzero"`        // The organization (O).
 	Unit         *string  `json:"organizational_unit,omitzero"` // The unit of the organization (OU).
@@ -105,7 +105,7 @@ func (q CertificateOrder) Merged() issuing.Order {
 
 // SignCSR signs a certificate request with the CA key in the path, and returns the certificate with
 // its chain. Without use and alternative_names, the request decides them, and may get a CA
-// certificate: check a request from somebody else with PreviewCSR first.
+// certificate: check a request from a third party with PreviewCSR first.
 var SignCSR = declare[issuing.Signed](Spec{
 	Name: "SignCSR", Summary: "Sign a certificate request",
 	Method: post, Path: "/slots/:slot/key/:key/certificate/sign", May: cluster.MayManageKeys, Reach: Network,

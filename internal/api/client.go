@@ -25,8 +25,8 @@ type Client struct {
 	token   string // empty on the socket
 	http    *http.Client
 	onStale func()            // may be nil
-	explain func(error) error // says what to do when the node cannot be reached
-	err     error             // of every call
+	explain func(error) error // adds a remedy to the error if the node cannot be reached
+	err     error             // returned by every call
 }
 
 // NewSocketClient returns a client for the daemon at a Unix socket.
@@ -51,7 +51,7 @@ func NewSocketClient(path string) *Client {
 // FailingClient returns a client whose calls all return err.
 func FailingClient(err error) *Client { return &Client{err: err} }
 
-// Check returns the error that a call of o is certain to get, so that nobody is asked for a code in vain.
+// Check returns the error that a call of o is certain to get, so that the user is not asked for a code in vain.
 func (c *Client) Check(o *Operation) error {
 	if c.token != "" && o.Reach == SocketOnly {
 		return &Error{Code: NotOnNetwork, Message: "an API token cannot do this: use the console, or run the command on the node, without --url and KEYFERRY_URL"}

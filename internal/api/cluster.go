@@ -20,7 +20,7 @@ type InviteNodeRequest struct {
 	Hours float64 `json:"hours"`         // How long the invitation is valid: from one second to 24 hours.
 }
 
-// An Invitation has what a new node needs to join. Its code is shown only once.
+// An Invitation holds the data that a new node needs to join. Its code is shown only once.
 type Invitation struct {
 	node.Invitation
 	Pending
@@ -123,7 +123,7 @@ var GetRemains = declare[recovery.Remains](Spec{
 
 // ForceRecovery makes this node continue alone after a permanent loss of the majority. The other
 // nodes are left behind and have to join again. Make sure that they are off, or there may be two
-// clusters. If a policy applies to removing nodes, people must first agree in this node's console.
+// clusters. If a policy applies to removing nodes, approvers must first agree in this node's console.
 var ForceRecovery = declare[cluster.Forced](Spec{
 	Name: "ForceRecovery", Summary: "Continue with this node alone",
 	Method: post, Path: "/cluster/recover", May: cluster.MayManageNodes,

@@ -12,7 +12,7 @@ var ListCards = declare[[]custody.Card](Spec{
 	Method: get, Path: "/cards", May: cluster.MayView, Reach: Network,
 }, None{})
 
-// CreateCustodianCardRequest begins to register a smart card for an account. Its password proves who is asking.
+// CreateCustodianCardRequest starts the registration of a smart card for an account. Its password authenticates the request.
 // Give the text in "request" to "keyferry card answer", and send the answer to AddCustodianCard on this node within an hour.
 var CreateCustodianCardRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateCustodianCardRequest", Summary: "Begin to register a custodian's smart card",
@@ -58,7 +58,7 @@ type CardRef struct {
 	Card string `json:"card"` // The check value of the card.
 }
 
-// CreateHandOverRequest begins to hand a smart card over to another person, with the shares that it opens.
+// CreateHandOverRequest starts to hand a smart card over to another person, with the shares that it opens.
 // Let it answer the request, and send the answer to HandOverCard on this node within an hour. Then change its PIN.
 var CreateHandOverRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateHandOverRequest", Summary: "Begin to hand a smart card over",

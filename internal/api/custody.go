@@ -18,7 +18,7 @@ var GetCustody = declare[Custody](Spec{
 	Method: get, Path: "/slots/:slot/custody", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
-// Custody says who shares the newest code of a slot.
+// Custody describes the custodians who share the newest code of a slot.
 type Custody struct {
 	Slot         string   `json:"slot"`                    // The label of the slot.
 	Generation   int      `json:"generation"`              // Increases with each new code. It is 0 if the slot has no custodians.
@@ -84,26 +84,26 @@ var ListCustodians = declare[[]Custodian](Spec{
 // A Custodian is an account that can have shares of codes.
 type Custodian struct {
 	Account string   `json:"account"`         // The name of the account.
-	Created string   `json:"created"`         // When it became a custodian, for people.
-	Changed string   `json:"changed"`         // When its passphrase was last set, for people. It is empty if it has none.
+	Created string   `json:"created"`         // When it became a custodian, as text for display.
+	Changed string   `json:"changed"`         // When its passphrase was last set, as text for display. It is empty if it has none.
 	Cards   []string `json:"cards,omitempty"` // The check values of its smart cards.
 	Slots   []string `json:"slots"`           // The slots of which it has a usable share.
 }
 
-// ListCustodianNeeds returns what is waiting for custodians, on all nodes that answer.
+// ListCustodianNeeds returns the actions that are waiting for custodians, on all nodes that answer.
 var ListCustodianNeeds = declare[[]CustodianNeed](Spec{
 	Name: "ListCustodianNeeds", Summary: "Show what is waiting for custodians",
 	Method: get, Path: "/custodians/needs", May: cluster.MayView, Reach: Network,
 }, None{})
 
-// A CustodianNeed is something that waits for custodians.
+// A CustodianNeed is an action that waits for custodians.
 type CustodianNeed struct {
 	Node string `json:"node"` // The node that is waiting.
 	acts.ShareNeed
 }
 
 // SetCustodianPassphrase makes an account a custodian, or changes its passphrase. Either the current
-// passphrase or the password of the account proves who is asking.
+// passphrase or the password of the account authenticates the request.
 var SetCustodianPassphrase = declare[SetCustodianPassphraseResponse](Spec{
 	Name: "SetCustodianPassphrase", Summary: "Set a custodian passphrase",
 	Method: put, Path: "/custodians/:name", May: cluster.MayActivate,

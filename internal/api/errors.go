@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Code says what kind of error a request has met. Codes are stable; messages are not.
+// A Code identifies the kind of an error. Codes are stable; messages are not.
 type Code string
 
 // Error codes.
@@ -60,7 +60,7 @@ const (
 // An Error is the reason why a request has failed.
 type Error struct {
 	Code     Code        `json:"code"`               // The kind of error, such as not_found. It does not change between versions.
-	Message  string      `json:"message"`            // For people. It can change between versions.
+	Message  string      `json:"message"`            // A human-readable description. It can change between versions.
 	Reason   acts.Reason `json:"reason,omitempty"`   // Details of the code refused, where a program can react to them.
 	Approval string      `json:"approval,omitempty"` // The ID of the request for approval.
 	Confirm  []string    `json:"confirm,omitempty"`  // Fields of the request that must be true to proceed.

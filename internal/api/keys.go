@@ -19,8 +19,8 @@ var GetKey = declare[GetKeyResponse](Spec{
 // GetKeyResponse is the response of GetKey.
 type GetKeyResponse struct {
 	coverage.KeyDetails
-	BackedUp catalog.Fallback `json:"backed_up"`                 // What would restore the key if it were lost.
-	Sealing  string           `json:"sealing,omitempty"`         // What the key waits for before it is sealed.
+	BackedUp catalog.Fallback `json:"backed_up"`                 // The source that would restore the key if it were lost.
+	Sealing  string           `json:"sealing,omitempty"`         // The condition that the key waits for before it is sealed.
 	Clients  []string         `json:"signing_clients,omitempty"` // The signing clients that may use the key.
 }
 
@@ -38,7 +38,7 @@ var ListKeyTypes = declare[[]issuing.KeyType](Spec{
 	Method: get, Path: "/slots/:slot/keys/types", May: cluster.MayView, Reach: Network,
 }, exampleSlot)
 
-// GetKeyOffer returns what can be chosen for a new key on this node's token: the types, whether keys
+// GetKeyOffer returns the options for a new key on this node's token: the types, whether keys
 // must stay on the device, and the PIV slots of a YubiKey. The slot must be active on this node.
 var GetKeyOffer = declare[issuing.Offer](Spec{
 	Name: "GetKeyOffer", Summary: "Show what can be chosen for a new key",

@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Limits of request bodies, in bytes. The console's forms have the same.
+// Limits of request bodies, in bytes. The console's forms have the same limits.
 const (
 	// MaxJSON is enough for an application with 1,000 slots, which takes 40 KiB.
 	MaxJSON = 64 << 10
@@ -22,15 +22,15 @@ const (
 )
 
 const (
-	// MaxWait is the longest that one request waits for a job or for keys.
+	// MaxWait limits how long one request waits for a job or for keys.
 	MaxWait = 60 * time.Second
 
-	// MaxPage is the most items that one page of a list has.
+	// MaxPage is the maximum number of items in one page of a list.
 	MaxPage = 1000
 
-	// MaxInvitationHours is the longest that an invitation is valid. Package cluster enforces the same limit.
+	// MaxInvitationHours limits the validity of an invitation. Package cluster enforces the same limit.
 	MaxInvitationHours = 24
 
-	// ReplacementTime is how long the replacement of a node has to join. It may have to be installed first.
+	// ReplacementTime is the time that a node's replacement has to join. It may have to be installed first.
 	ReplacementTime = MaxInvitationHours * time.Hour
 )

@@ -32,7 +32,7 @@ const (
 	Network
 	// SigningClients operations are served only over HTTPS, to signing clients.
 	SigningClients
-	// Public operations are served on the socket and over HTTPS, to anybody.
+	// Public operations are served on the socket and over HTTPS, without authentication.
 	Public
 )
 
@@ -48,7 +48,7 @@ type Spec struct {
 	May   cluster.Permission
 	Reach Reach
 
-	// Always operations need no permission on the socket, and are served there also while the
+	// Always operations need no permission on the socket, and are served there even while the
 	// node is new, sealed or removed from its cluster.
 	Always bool
 
@@ -68,7 +68,7 @@ type Spec struct {
 	Resumable bool
 }
 
-// An Operation is an Op of any types.
+// An Operation is an Op without its type parameters.
 type Operation struct {
 	Spec
 	Request, Response reflect.Type

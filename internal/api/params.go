@@ -60,10 +60,10 @@ func (o *Operation) Target(request any) (string, error) {
 	return strings.TrimSuffix(strings.Join(segments, "/")+"?"+query.Encode(), "?"), nil
 }
 
-// escapeSegment also escapes colons, so that a value is never taken for a parameter.
+// escapeSegment also escapes colons, so that a value is never mistaken for a parameter.
 func escapeSegment(s string) string { return strings.ReplaceAll(url.PathEscape(s), ":", "%3A") }
 
-// ReadParams sets the fields of q that are sent in the path and the query. Its errors are for the caller.
+// ReadParams sets the fields of q that are sent in the path and the query. Its errors can be sent to the client.
 func (o Op[Q, A]) ReadParams(q *Q, path func(name string) string, query url.Values) error {
 	v := reflect.ValueOf(q).Elem()
 	for _, p := range o.Params {

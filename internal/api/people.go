@@ -73,13 +73,13 @@ var RemovePerson = declare[None](Spec{
 	Method: del, Path: "/people/:name", May: cluster.MayManageAccounts, Reach: Network,
 }, examplePerson)
 
-// UnlockPerson lets somebody else log in again after too many wrong passwords, on all nodes.
+// UnlockPerson lets another user log in again after too many wrong passwords, on all nodes.
 var UnlockPerson = declare[None](Spec{
 	Name: "UnlockPerson", Summary: "Unlock an account",
 	Method: post, Path: "/people/:name/unlock", May: cluster.MayManageAccounts, Reach: Network,
 }, examplePerson)
 
-// ListSessions returns the browser sessions of somebody else on all nodes that are online.
+// ListSessions returns the browser sessions of another user on all nodes that are online.
 var ListSessions = declare[ListSessionsResponse](Spec{
 	Name: "ListSessions", Summary: "List the sessions of a person",
 	Method: get, Path: "/people/:name/sessions", May: cluster.MayManageAccounts, Reach: Network,
@@ -91,7 +91,7 @@ type ListSessionsResponse struct {
 	Silent   []string         `json:"silent"`   // The nodes that did not answer. Their sessions are not listed.
 }
 
-// EndSessions ends one session of somebody else, or all of them if the request names none. An offline
+// EndSessions ends one session of another user, or all of them if the request names none. An offline
 // node ends all of them as soon as it is back.
 var EndSessions = declare[None](Spec{
 	Name: "EndSessions", Summary: "End sessions of a person",
@@ -105,7 +105,7 @@ type EndSessionsRequest struct {
 	ID   string `json:"id,omitzero"`   // The ID of the session.
 }
 
-// ListFactors returns how somebody else can log in, in addition to the password.
+// ListFactors returns the login methods of another user, in addition to the password.
 var ListFactors = declare[ListFactorsResponse](Spec{
 	Name: "ListFactors", Summary: "List the login methods of a person",
 	Method: get, Path: "/people/:name/factors", May: cluster.MayManageAccounts, Reach: Network,
@@ -128,7 +128,7 @@ type Factor struct {
 	Ends    time.Time `json:"ends,omitzero"`     // When a certificate expires.
 }
 
-// AddLoginCertificate lets somebody else log in with a TLS client certificate. Only this exact
+// AddLoginCertificate lets another user log in with a TLS client certificate. Only this exact
 // certificate is accepted, no matter who issued it.
 var AddLoginCertificate = declare[None](Spec{
 	Name: "AddLoginCertificate", Summary: "Let a person log in with a certificate",
@@ -142,7 +142,7 @@ type AddLoginCertificateRequest struct {
 	Certificate []byte `json:"certificate"`   // A file in PEM, DER or PKCS #7, without the private key.
 }
 
-// RemoveFactor removes a login method of somebody else, for example after the loss of a device.
+// RemoveFactor removes a login method of another user, for example after the loss of a device.
 var RemoveFactor = declare[None](Spec{
 	Name: "RemoveFactor", Summary: "Remove a login method of a person",
 	Method: post, Path: "/people/:name/factors/remove", May: cluster.MayManageAccounts,

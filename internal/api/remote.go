@@ -19,7 +19,7 @@ type Remote struct {
 	URL     string         // of its console
 	Token   string         // an API token
 	RootCAs *x509.CertPool // nil for those of the system
-	OnStale func()         // if not nil, is called for each response of a node that cannot reach the leader
+	OnStale func()         // if not nil, called for each response of a node that cannot reach the leader
 }
 
 // connectTimeout limits the connection and the TLS handshake. Operations have no limit here, because some take minutes.
@@ -74,7 +74,8 @@ func explainRemote(origin string, err error) error {
 		err = u.Err
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return fmt.Errorf("the certificate of %s is not from a trusted CA: give --ca-file the cluster's owner.pem, or the certificate of the CA that has issued the console's", origin)
+		return fmt.Errorf("the certificate of %s is not from a trusted CA: "+
+			"give --ca-file the cluster's owner.pem, or the certificate of the CA that has issued the console's", origin)
 	}
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("the certificate of %s cannot be used: %w", origin, bad.Err)

@@ -87,7 +87,7 @@ var PreviewRestore = declare[restore.ClusterView](Spec{
 }, exampleRecoveryCode)
 
 // RestoreCluster restores the cluster from the uploaded backup, with this node as its only member.
-// The accounts of people who do not take part are disabled, signing clients are suspended, and API
+// The accounts of users who do not take part are disabled, signing clients are suspended, and API
 // tokens end. Keys are restored afterwards, with OpenBackup.
 var RestoreCluster = declare[ClusterName](Spec{
 	Name: "RestoreCluster", Summary: "Restore a lost cluster",
@@ -102,7 +102,7 @@ type RestoreClusterRequest struct {
 	People []restore.Credentials `json:"people"`
 }
 
-// GetChecklist returns what is left to do after the last restore of the cluster. The error is
+// GetChecklist returns the remaining tasks after the last restore of the cluster. The error is
 // not_found if the cluster was never restored.
 var GetChecklist = declare[checklist.List](Spec{
 	Name: "GetChecklist", Summary: "Get the checklist of a restore",

@@ -24,7 +24,7 @@ type ChangeSettingsRequest struct {
 	// The new values by key: clock_limit (1s to 5m), session_idle (1m to 8h), package_life (1h to
 	// 2160h) or notice (a line above the login form). An empty value restores the default.
 	Values   map[string]string `json:"values"`
-	TakeOver bool              `json:"take_over,omitzero"` // End the lease of somebody else. Not allowed with lease.
+	TakeOver bool              `json:"take_over,omitzero"` // End the lease of another user. Not allowed with lease.
 	Lease    string            `json:"lease,omitzero"`     // The ID of your lease, from TakeSettingsLease.
 	Version  *uint64           `json:"version,omitzero"`   // The version of the settings that you have read. Required with lease.
 }
@@ -37,7 +37,7 @@ var TakeSettingsLease = declare[settings.View](Spec{
 
 // TakeSettingsLeaseRequest is the request of TakeSettingsLease.
 type TakeSettingsLeaseRequest struct {
-	// The ID of somebody else's lease, to end it. They can then no longer save their changes.
+	// The ID of another user's lease, to end it. They can then no longer save their changes.
 	TakeOver string `json:"take_over,omitzero"`
 }
 

@@ -74,6 +74,6 @@ type FirstCode struct {
 	Code        string `json:"code"`            // The one-time code.
 	Fingerprint string `json:"fingerprint"`     // The SHA-256 fingerprint of the certificate that the browser should show.
 	WebConf     string `json:"webconf"`         // The URL of the console.
-	For         string `json:"for"`             // What the code sets up: node or administrator.
+	For         string `json:"for"`             // The object that the code sets up: node or administrator.
 	Proxy       bool   `json:"proxy,omitempty"` // Whether the browser may show the certificate of a reverse proxy instead.
 }

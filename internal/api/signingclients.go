@@ -11,7 +11,7 @@ var ListSigningClients = declare[[]signing.Standing](Spec{
 	Method: get, Path: "/signing-clients", May: cluster.MayView, Reach: Network,
 }, Page{})
 
-// GetSigningClient returns one signing client, with what keeps it from using its keys or rights.
+// GetSigningClient returns one signing client, with any reasons why it cannot use its keys or rights.
 var GetSigningClient = declare[GetSigningClientResponse](Spec{
 	Name: "GetSigningClient", Summary: "Show a signing client",
 	Method: get, Path: "/signing-clients/:name", May: cluster.MayView, Reach: Network,

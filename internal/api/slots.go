@@ -49,7 +49,7 @@ var CreateSlot = declare[CreateSlotResponse](Spec{
 // CreateSlotResponse is the response of CreateSlot.
 type CreateSlotResponse struct {
 	slots.View
-	Resumed string `json:"resumed,omitempty"` // What has come back with a removed token, for people.
+	Resumed string `json:"resumed,omitempty"` // A human-readable description of the settings that were restored with a removed token.
 }
 
 // RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
@@ -155,18 +155,19 @@ var SetSyncPolicy = declare[SetSyncPolicyResponse](Spec{
 // SetSyncPolicyRequest is the request of SetSyncPolicy.
 type SetSyncPolicyRequest struct {
 	SlotRef
-	Mode           *string   `json:"mode,omitzero"`            // How keys are copied: "automatic", "approval", "manual" or "device".
-	Nodes          *[]string `json:"nodes,omitzero"`           // The participating nodes. An empty list means all that have a token in the slot.
-	Types          *[]string `json:"types,omitzero"`           // The types of keys that are copied automatically, such as "RSA". An empty list means all.
-	Most           *int      `json:"most,omitzero"`            // If a node lacks more keys than this, they wait for release. With 0 there is no limit.
-	Seal           *bool     `json:"seal,omitzero"`            // Make a key not extractable once all participating nodes have it. That cannot be undone.
-	BackupFirst    *bool     `json:"backup_first,omitzero"`    // Seal a key only once a stored backup restores it.
-	Ready          *int      `json:"ready,omitzero"`           // How many nodes must have a key before it counts as ready. With 0, all participating nodes must.
-	Data           *bool     `json:"data,omitzero"`            // Also copy public data objects, in automatic mode.
-	Certificates   *bool     `json:"certificates,omitzero"`    // Also copy certificates that belong to no key, in automatic mode.
-	DeletionsAfter *int      `json:"deletions_after,omitzero"` // Seconds after which the other nodes delete a key that a program has deleted on one. With 0 they keep it.
-	Version        *uint64   `json:"version,omitzero"`         // Make the change only if the policy still has this version.
-	DryRun         bool      `json:"dry_run,omitzero"`         // Change nothing, and return what would happen.
+	Mode         *string   `json:"mode,omitzero"`         // How keys are copied: "automatic", "approval", "manual" or "device".
+	Nodes        *[]string `json:"nodes,omitzero"`        // The participating nodes. An empty list means all that have a token in the slot.
+	Types        *[]string `json:"types,omitzero"`        // The types of keys that are copied automatically, such as "RSA". An empty list means all.
+	Most         *int      `json:"most,omitzero"`         // If a node lacks more keys than this, they wait for release. With 0 there is no limit.
+	Seal         *bool     `json:"seal,omitzero"`         // Make a key not extractable once all participating nodes have it. That cannot be undone.
+	BackupFirst  *bool     `json:"backup_first,omitzero"` // Seal a key only once a stored backup restores it.
+	Ready        *int      `json:"ready,omitzero"`        // How many nodes must have a key before it counts as ready. With 0, all participating nodes must.
+	Data         *bool     `json:"data,omitzero"`         // Also copy public data objects, in automatic mode.
+	Certificates *bool     `json:"certificates,omitzero"` // Also copy certificates that belong to no key, in automatic mode.
+	// Seconds after which the other nodes delete a key that a program has deleted on one. With 0 they keep it.
+	DeletionsAfter *int    `json:"deletions_after,omitzero"`
+	Version        *uint64 `json:"version,omitzero"` // Make the change only if the policy still has this version.
+	DryRun         bool    `json:"dry_run,omitzero"` // Change nothing, and return what would happen.
 }
 
 // SetSyncPolicyResponse is the new policy, or the result of a dry run.

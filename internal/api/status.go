@@ -39,8 +39,8 @@ type Status struct {
 	Nodes       []NodeStatus        `json:"nodes"`                        // All nodes, including this one.
 	Slots       SlotCount           `json:"slots"`
 	Keys        coverage.Summary    `json:"keys"`     // The keys of the whole cluster.
-	Sealing     nodekey.Sealing     `json:"sealing"`  // What protects the stored codes, and why the node is sealed if it is.
-	Problems    []situation.Problem `json:"problems"` // What needs attention, the most severe first.
+	Sealing     nodekey.Sealing     `json:"sealing"`  // The protection of the stored codes, and why the node is sealed if it is.
+	Problems    []situation.Problem `json:"problems"` // The problems that need attention, the most severe first.
 }
 
 // ClusterName identifies a cluster.
@@ -51,8 +51,9 @@ type ClusterName struct {
 
 // NodeStatus is the state of one node of the cluster.
 type NodeStatus struct {
-	Name    string     `json:"name"`                     // The name of the node.
-	Status  string     `json:"status"`                   // The state of its membership: initializing, connecting or connected. It stays connected while it is offline.
+	Name string `json:"name"` // The name of the node.
+	// The state of its membership: initializing, connecting or connected. It stays connected while it is offline.
+	Status  string     `json:"status"`
 	Answers bool       `json:"answers"`                  // Whether it is online.
 	WebConf string     `json:"webconf"`                  // The URL of its console.
 	Version string     `json:"version"`                  // The version of its program.
@@ -87,7 +88,7 @@ type Log struct {
 }
 
 // Reload makes the daemon read its configuration file again, without closing a slot. The response
-// names the settings that need a restart. A wrong file changes nothing.
+// names the settings that need a restart. An invalid file changes nothing.
 var Reload = declare[node.Reloaded](Spec{
 	Name: "Reload", Summary: "Reload the configuration file",
 	Method: post, Path: "/reload", May: cluster.MayManageNodes, Always: true, Lenient: true,

@@ -5,7 +5,7 @@ import (
 	"github.com/keyferry/keyferry/internal/web/authn"
 )
 
-// GetCaller returns who is calling, and with which roles. It works with any valid API token.
+// GetCaller returns the identity and roles of the caller. It works with any valid API token.
 var GetCaller = declare[Caller](Spec{
 	Name: "GetCaller", Summary: "Show the caller",
 	Method: get, Path: "/whoami", May: cluster.MayRevokeTokens, Reach: Network,
@@ -53,7 +53,7 @@ type CreateTokenRequest struct {
 // CreateTokenResponse is the response of CreateToken.
 type CreateTokenResponse struct {
 	authn.Token
-	Secret string `json:"secret,omitempty"` // What a program sends as its bearer token. It is not stored.
+	Secret string `json:"secret,omitempty"` // The bearer token for a program to send. It is not stored.
 	Pending
 }
 

@@ -13,7 +13,7 @@ type None struct{}
 
 // A File is a download. The caller closes it.
 type File struct {
-	Name string // that the node suggests
+	Name string // suggested by the node
 	io.ReadCloser
 }
 
@@ -31,7 +31,7 @@ type JobStarter interface{ StartedJobID() string }
 // Pending is part of a response that shows a secret once, even if the action still needs approval.
 // The status is then 202 Accepted.
 type Pending struct {
-	Waits    string `json:"waits,omitempty"`    // Who has to approve. Until then, the secret does not work.
+	Waits    string `json:"waits,omitempty"`    // The approvals that are required. Until they are given, the secret does not work.
 	Approval string `json:"approval,omitempty"` // The ID of the request for approval.
 }
 
@@ -43,7 +43,7 @@ type Approvable interface{ PendingApproval() string }
 
 // Page is part of a request for a list that can be long.
 type Page struct {
-	// The most items to return, up to 1000. If there are more, the Link header has the address of
+	// The maximum number of items to return, up to 1000. If there are more, the Link header has the address of
 	// the next page. Without a limit, the whole list is returned.
 	Limit uint64 `query:"limit" json:"-"`
 	// Where to continue. Take it from the Link header.

@@ -55,7 +55,7 @@ func removeApplication(c *call, q api.ApplicationRef) (api.None, error) {
 func restartApplication(c *call, q api.ApplicationRef) (acts.RestartResult, error) {
 	c.extendDeadline(httpserve.RestartTimeout)
 	r, err := c.m.Apps.Restart(c.ctx, c.actor, q.Application)
-	if r.Detail != "" { // it was tried, and the result says why it has failed
+	if r.Detail != "" { // it was tried, and the result has the reason for any failure
 		return r, nil
 	}
 	return r, err

@@ -21,7 +21,7 @@ type call struct {
 	cfg   *Config
 	http  echo.Context
 
-	m         *node.Member // nil only for an operation that is served always
+	m         *node.Member // nil only for an operation with Always set, or a public one
 	notMember error        // why m is nil: the node is new or sealed
 
 	stale    bool // the node could not catch up with a leader
@@ -49,7 +49,7 @@ func (c *call) situation() *situation.Situation { return c.cfg.Situation.Look(c.
 // extendDeadline lets the request take d from now.
 func (c *call) extendDeadline(d time.Duration) { httpserve.ExtendDeadline(c.http, d) }
 
-// pending turns an error that reports a request for approval into part of a response. It returns any other error.
+// pending converts an error that reports a request for approval to part of a response. It returns any other error.
 func pending(err error) (api.Pending, error) {
 	if err == nil || httperr.Approval(err) == "" {
 		return api.Pending{}, err
@@ -57,7 +57,7 @@ func pending(err error) (api.Pending, error) {
 	return api.Pending{Waits: err.Error(), Approval: httperr.Approval(err)}, nil
 }
 
-// waitTime returns how long a request that asks for so many seconds may wait.
+// waitTime converts a requested wait in seconds to a duration of at most api.MaxWait.
 func waitTime(seconds uint64) time.Duration {
 	return time.Duration(min(seconds, uint64(api.MaxWait/time.Second))) * time.Second
 }

@@ -42,7 +42,7 @@ func inviteNode(c *call, q api.InviteNodeRequest) (api.Invitation, error) {
 
 // invitation returns an invitation even if it still needs approval, because its code is shown only once.
 func invitation(i node.Invitation, err error) (api.Invitation, error) {
-	if i.Code == "" { // what needs approval is the removal that comes first
+	if i.Code == "" { // the preceding removal failed or needs approval
 		return api.Invitation{}, err
 	}
 	p, err := pending(err)

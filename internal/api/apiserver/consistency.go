@@ -13,12 +13,11 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// catchUpTimeout is how long a request waits for changes that were made on other nodes. They
-// usually arrive within a round trip.
+// catchUpTimeout limits a request's wait for changes made on other nodes. They usually arrive within a round trip.
 const catchUpTimeout = time.Second
 
 // catchUp lets a caller read its own writes, whichever node has made them. A node without a leader
-// answers from what it has, and says so.
+// answers from its local state, and marks the response as stale.
 func (c *call) catchUp() {
 	ctx, cancel := context.WithTimeout(c.ctx, catchUpTimeout)
 	defer cancel()
@@ -45,7 +44,7 @@ func (c *call) awaitIndex() error {
 var errBehind = &httperr.Error{Status: http.StatusServiceUnavailable, Code: api.Behind, RetryAfter: time.Second,
 	Err: errors.New("this node has not received the change that the header " + api.IndexHeader + " names: try again, or ask another node")}
 
-// announceIndex tells a caller that has been admitted which state the response is based on.
+// announceIndex tells an authorized caller which state the response is based on.
 func (c *call) announceIndex() {
 	r := c.http.Response()
 	r.Before(func() {

@@ -25,7 +25,7 @@ func coverageRoutes() []route {
 	}
 }
 
-// checkSlotFilter refuses a filter for a slot that does not exist. A program would take the empty list for good news.
+// checkSlotFilter refuses a filter for a slot that does not exist. A program would mistake the empty list for "no problems".
 func (c *call) checkSlotFilter(slot string) error {
 	if _, ok := c.m.State().Slots[slot]; !ok && slot != "" {
 		return httperr.NotFound("there is no slot %q", acts.Clipped(slot))

@@ -73,7 +73,7 @@ func decodeJSON(c *call, body []byte, v any) error {
 	return nil
 }
 
-// isBinary reports whether a decoded code is unlike anything that people type. Many codes are valid
+// isBinary reports whether a decoded code is unlike anything that users type. Many codes are valid
 // base64 when they are sent as plain text, and each wrong attempt brings an HSM closer to locking.
 // The socket accepts any bytes, as released.
 func isBinary(code []byte) bool {

@@ -21,7 +21,7 @@ func escrowRoutes() []route {
 	}
 }
 
-// escrowStatus returns what is in escrow after a change, or the error of that change.
+// escrowStatus returns the state of the escrow after a change, or the error of that change.
 func (c *call) escrowStatus(err error) (escrow.View, error) {
 	if err != nil {
 		return escrow.View{}, err

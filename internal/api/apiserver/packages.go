@@ -106,7 +106,7 @@ func uploadPackage(c *call, q api.PackageFile) (coverage.Staged, error) {
 var inspections = make(chan struct{}, 4)
 
 func inspectPackage(c *call, q api.PackageFile) (i keysync.Inspection, err error) {
-	if c.actor.Kind != cluster.ByConsole { // which must not wait behind stalled uploads
+	if c.actor.Kind != cluster.ByConsole { // the socket must not be blocked by stalled uploads
 		select {
 		case inspections <- struct{}{}:
 			defer func() { <-inspections }()

@@ -26,7 +26,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// Config is what a Server needs.
+// Config holds the dependencies of a Server.
 type Config struct {
 	Node      *node.Node
 	Log       *slog.Logger
@@ -70,7 +70,7 @@ func allRoutes() []route {
 	)
 }
 
-// newRouter serves routes to the callers that admit lets in.
+// newRouter returns a router for the routes that serves selects. admit authenticates and authorizes each call.
 func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(api.Reach) bool) *echo.Echo {
 	e := httpserve.NewRouter(httpserve.Config{Log: s.cfg.Log, WebURL: s.cfg.Node.WebURL(), ClientAddress: s.cfg.ClientAddress}, s.sendError)
 	for _, r := range s.routes {
@@ -110,7 +110,7 @@ func (s *Server) newCall(ec echo.Context) (*call, error) {
 	return &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
 }
 
-// ServeFile lets a page of the console send the file of an operation to a person who is logged in.
+// ServeFile lets a page of the console send the file of an operation to a logged-in user.
 // The page's path must have the parameters of the operation's.
 func (s *Server) ServeFile(ec echo.Context, m *node.Member, actor cluster.Actor, op *api.Operation) error {
 	c := &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, actor: actor, fromPage: true}

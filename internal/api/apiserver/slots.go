@@ -38,7 +38,7 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []cluster.Slot{}, Removed: c.m.Slots.Removed("")}
 	for _, label := range slices.Sorted(maps.Keys(all)) {
 		slot := all[label]
-		if c.actor.Kind != cluster.ByConsole { // the socket has them as released
+		if c.actor.Kind != cluster.ByConsole { // the socket keeps the shares, for compatibility
 			slot.Custody = withoutShares(slot.Custody)
 		}
 		r.Slots = append(r.Slots, slot)

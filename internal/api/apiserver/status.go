@@ -81,7 +81,7 @@ func setProtection(c *call, q api.SetProtectionRequest) (nodekey.Sealing, error)
 	return c.cfg.Node.Sealing(), err
 }
 
-// unseal has no state to ask who may: anybody on the socket may try, and the passphrase decides.
+// unseal checks no permission, because a sealed node has no state. Any caller on the socket may try the passphrase.
 func unseal(c *call, q api.UnsealRequest) (nodekey.Sealing, error) {
 	err := c.cfg.Node.UnsealBy(c.ctx, q.Passphrase, c.actor)
 	return c.cfg.Node.Sealing(), httperr.Expose(err)

@@ -57,7 +57,7 @@ const socketAddress = "" // a Throttle counts everything that is not an IP addre
 
 var errOneTimePassword = httperr.New(http.StatusUnauthorized, api.NeedsOneTimePassword, "this account also needs a one-time password")
 
-// logIn checks all factors of a password login, which locks the account and is recorded as in the console.
+// logIn checks all factors of a password login. It is recorded, and can lock the account, as in the console.
 func (l socketLogins) logIn(c *call, q api.Credentials) (cluster.Actor, error) {
 	if l.failures.Exceeded(socketAddress) {
 		return cluster.Actor{}, httperr.TooManyAttempts(authn.TryInterval)

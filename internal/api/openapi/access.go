@@ -40,7 +40,7 @@ func accessExtensions(op *api.Operation) map[string]any {
 	return extensions
 }
 
-// accessText says who may call an operation.
+// accessText describes who may call an operation.
 func accessText(op *api.Operation) string {
 	switch op.Reach {
 	case api.SocketOnly:

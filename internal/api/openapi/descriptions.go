@@ -39,8 +39,8 @@ func (s *sources) describeField(t reflect.Type, f reflect.StructField) string {
 	return strings.TrimSpace(text)
 }
 
-// listValues explains the constants of the type of a field in t, unless its description has all of
-// them. They are not an enum, which a new value would break.
+// listValues lists the constants of the type of a field in t, unless its description has all of
+// them. They are not an enum, because a new value would break that.
 func (s *sources) listValues(heading string, t, fieldType reflect.Type, description string) string {
 	values := s.values(fieldType)
 	if !slices.ContainsFunc(values, func(c constant) bool { return !strings.Contains(description, c.value) }) {

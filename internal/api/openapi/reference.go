@@ -18,7 +18,8 @@ const generatedNote = "<!-- Generated from the OpenAPI document by \"make docs\"
 func Reference(doc *openapi3.T) map[string]string {
 	pages := map[string]string{"types.md": typesPage(doc)}
 	var index strings.Builder
-	fmt.Fprintf(&index, "%s# API reference\n\n%s\n\n[The guide](../guides/api.md) has examples. Every node serves the OpenAPI document at `%s/openapi.json`.\n", generatedNote, doc.Info.Description, api.Prefix)
+	fmt.Fprintf(&index, "%s# API reference\n\n%s\n\n[The guide](../guides/api.md) has examples. Every node serves the OpenAPI document at `%s/openapi.json`.\n",
+		generatedNote, doc.Info.Description, api.Prefix)
 	described := func(op *api.Operation) *openapi3.Operation { return doc.Paths.Value(Path(op)).GetOperation(op.Method) }
 	operations := api.Operations()
 	slices.SortStableFunc(operations, func(a, b *api.Operation) int { return cmp.Compare(described(a).Tags[0], described(b).Tags[0]) })
@@ -26,7 +27,8 @@ func Reference(doc *openapi3.T) map[string]string {
 		o := described(op)
 		file, title := o.Tags[0]+".md", tagTitle(o.Tags[0])
 		if pages[file] == "" {
-			pages[file] = fmt.Sprintf("%s# API: %s\n\nPaths start with `%s`. [The index](README.md) has the conventions and error codes.\n", generatedNote, title, api.Prefix)
+			pages[file] = fmt.Sprintf("%s# API: %s\n\nPaths start with `%s`. [The index](README.md) has the conventions and error codes.\n",
+				generatedNote, title, api.Prefix)
 			fmt.Fprintf(&index, "\n## %s\n| Operation | Request |\n|---|---|\n", title)
 		}
 		pages[file] += operationSection(op, o)
