@@ -3,6 +3,7 @@ package p11client
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -40,11 +41,7 @@ const Incomplete Code = "incomplete"
 
 // Local reports whether another node may succeed.
 func (c Code) Local() bool {
-	switch c {
-	case NoKey, SlotClosed, Busy, Throttled, NotMember, Unsupported, Unavailable:
-		return true
-	}
-	return false
+	return slices.Contains([]Code{NoKey, SlotClosed, Busy, Throttled, NotMember, Unsupported, Unavailable}, c)
 }
 
 // An Error is a node's answer to a request that it did not carry out.

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"time"
-	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/identity"
@@ -108,17 +107,6 @@ func (c *File) complete(m machine) error {
 		return err
 	}
 	return c.check()
-}
-
-// savedWrong returns a hint about characters that are invisible in an editor, or "".
-func savedWrong(text []byte) string {
-	switch {
-	case !utf8.Valid(text):
-		return "\nThe file is not in UTF-8. Save it in that encoding."
-	case bytes.ContainsRune(text, '\u00a0'):
-		return "\nThe file contains no-break spaces, perhaps copied from a web page. Replace them with spaces."
-	}
-	return ""
 }
 
 func (c *File) check() error {

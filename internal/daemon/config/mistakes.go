@@ -1,10 +1,12 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"reflect"
 	"strings"
+	"unicode/utf8"
 
 	toml "github.com/pelletier/go-toml/v2"
 )
@@ -50,11 +52,13 @@ func topLevel(name string) bool {
 	return false
 }
 
-// advice returns a hint for the most common errors of the decoder, or "".
+// advice returns a hint for invisible characters and the most common errors of the decoder, or "".
 func advice(text []byte, why string) string {
 	switch {
-	case savedWrong(text) != "":
-		return savedWrong(text)
+	case !utf8.Valid(text):
+		return "\nThe file is not in UTF-8. Save it in that encoding."
+	case bytes.ContainsRune(text, '\u00a0'):
+		return "\nThe file contains no-break spaces, perhaps copied from a web page. Replace them with spaces."
 	case strings.HasSuffix(why, "of type []string"):
 		return "\nThis setting is a list. Write it as [\"first\", \"second\"]."
 	case strings.HasSuffix(why, "of type bool"):

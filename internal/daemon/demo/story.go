@@ -31,10 +31,8 @@ func (c *Cluster) runStory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, k := range list {
-		if k.Key.Label == StoryLabel {
-			return nil
-		}
+	if slices.ContainsFunc(list, func(k coverage.KeyCoverage) bool { return k.Key.Label == StoryLabel }) {
+		return nil
 	}
 	dir, err := os.MkdirTemp("", "keyferry-demo-")
 	if err != nil {

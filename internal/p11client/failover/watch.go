@@ -94,11 +94,8 @@ func (n *node) warmUp() {
 
 // dependsOnState reports whether a refusal can be caused by a node that has not yet applied a change.
 func dependsOnState(c p11client.Code) bool {
-	switch c {
-	case p11client.UnknownClient, p11client.Expired, p11client.Suspended, p11client.RightDenied, p11client.KeyDenied, p11client.UseDenied:
-		return true
-	}
-	return false
+	return slices.Contains([]p11client.Code{p11client.UnknownClient, p11client.Expired, p11client.Suspended,
+		p11client.RightDenied, p11client.KeyDenied, p11client.UseDenied}, c)
 }
 
 // ahead returns the nodes that are in contact with a majority and have a newer state than refuser. The refuser is asked last,
