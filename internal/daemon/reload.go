@@ -15,6 +15,8 @@ import (
 	"github.com/keyferry/keyferry/internal/peer/memberfile"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/backups"
+	"golang.org/x/sys/unix"
 )
 
 // Reload implements webconf.Reloader.
@@ -91,4 +93,101 @@ func ReloadSummary(r node.Reloaded) string {
 			`. Before a restart, run "keyferry serve --check" and "keyferry forecast".`)
 	}
 	return cmp.Or(strings.Join(sentences, " "), "No setting has changed.")
+}
+
+// A part applies settings in two steps, so that an invalid file changes nothing: prepare does all that can fail, and commit
+// cannot fail. An error refuses a reload that changes the part's settings. Otherwise, and at startup, it blocks no other part,
+// and commit runs unless it is nil.
+type part struct {
+	settings []string
+	prepare  func(config.File) (commit func(), err error)
+}
+
+// parts returns the parts whose settings a reload applies. The metrics listener is not among them: see reload.
+func (d *daemon) parts() []part {
+	return []part{
+		{[]string{"log_level"}, d.prepareLog},
+		{[]string{"backup"}, d.prepareNode},
+		{[]string{"metrics"}, prepareMetrics},
+		{[]string{"notify"}, d.prepareRecipients},
+		{[]string{"webconf.certificate", "webconf.key"}, d.prepareCertificate},
+		{[]string{"webconf.trusted_proxies"}, d.prepareProxies},
+	}
+}
+
+func (d *daemon) prepareLog(cfg config.File) (func(), error) {
+	level, err := cfg.Level()
+	return func() { d.level.Set(level) }, err
+}
+
+// prepareNode checks only new backup destinations. An existing one that fails is already reported, and its disk may hang.
+func (d *daemon) prepareNode(cfg config.File) (func(), error) {
+	for _, b := range cfg.Backups {
+		if slices.Contains(d.cfg.Backups, b) {
+			continue
+		}
+		if err := checkDestination(backups.Target(b)); err != nil {
+			return nil, fmt.Errorf("[[backup]] %q: %w", b.Name, err)
+		}
+	}
+	return func() { d.node.Reconfigure(cfg.Node(d.version)) }, nil
+}
+
+// checkDestination checks a backup destination without connecting to a server.
+func checkDestination(t backups.Target) error {
+	if t.Directory == "" {
+		return t.CheckFiles()
+	}
+	result := make(chan error, 1)
+	go func() { result <- unix.Access(t.Directory+"/.", unix.R_OK|unix.W_OK|unix.X_OK) }()
+	select {
+	case err := <-result:
+		if err != nil {
+			return fmt.Errorf(`the daemon cannot write to %s: %w. "keyferry serve --check" names the remedy`, t.Directory, err)
+		}
+		return nil
+	case <-time.After(10 * time.Second):
+		return fmt.Errorf("%s does not answer: check the disk or the network", t.Directory)
+	}
+}
+
+func prepareMetrics(cfg config.File) (_ func(), err error) {
+	if m := cfg.Metrics; m != nil && m.TokenFile != "" {
+		_, err = m.Token()
+	}
+	return nil, err
+}
+
+func (d *daemon) prepareCertificate(cfg config.File) (func(), error) {
+	return d.webCert.Prepare(cfg.WebConf.Files())
+}
+
+func (d *daemon) prepareProxies(cfg config.File) (func(), error) {
+	trusted, err := cfg.WebConf.Proxies()
+	return func() { d.web.TrustProxies(trusted) }, err
+}
+
+// prepareRecipients keeps a recipient whose secret cannot be read. Its deliveries fail, which is a problem on the status page.
+func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
+	recipients, err := cfg.Recipients()
+	if err != nil {
+		return nil, err
+	}
+	if err = cfg.CheckRecipientFiles(); len(recipients) > cluster.MaxRecipients {
+		err = fmt.Errorf("there are %d [[notify]] sections, and a cluster serves %d at most", len(recipients), cluster.MaxRecipients)
+	}
+	return func() { d.node.Reporter().SetRecipients(recipients) }, err
+}
+
+// configure applies the settings at startup.
+func (d *daemon) configure() {
+	for _, p := range d.parts() {
+		commit, err := p.prepare(d.cfg)
+		if err != nil {
+			d.log.Error("a setting cannot be used", "error", err)
+		}
+		if commit != nil {
+			commit()
+		}
+	}
 }

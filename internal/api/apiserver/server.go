@@ -12,6 +12,8 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/api"
@@ -140,4 +142,14 @@ func (s *Server) sendError(err error, ec echo.Context) {
 // setLocation tells the caller what to poll.
 func setLocation(ec echo.Context, path string) {
 	ec.Response().Header().Set("Location", api.Prefix+path)
+}
+
+func openAPIRoutes() []route {
+	return []route{handleFile(api.GetOpenAPI, getOpenAPI)}
+}
+
+func getOpenAPI(c *call, _ api.None) error {
+	c.http.Response().Header().Set("Content-Type", api.JSON)
+	http.ServeContent(c.http.Response(), c.http.Request(), "", time.Time{}, strings.NewReader(api.OpenAPI))
+	return nil
 }

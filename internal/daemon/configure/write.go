@@ -61,3 +61,35 @@ func copyACL(from string, to *os.File) error {
 	}
 	return unix.Fsetxattr(int(to.Fd()), name, acl[:n], 0)
 }
+
+// softHSM is a node's private SoftHSM configuration and token directory. Debian's are shared by the group softhsm, and one
+// token that root has created there can keep the module from loading for all other users.
+type softHSM struct{ conf, tokens string }
+
+// newSoftHSM puts the tokens next to the data directory, not in it, because users clear that to let a node join again.
+func newSoftHSM(configPath, dataDir string) *softHSM {
+	return &softHSM{filepath.Join(filepath.Dir(configPath), "softhsm2.conf"), filepath.Clean(dataDir) + "-softhsm"}
+}
+
+// prepare creates the file and the directory, unless the file exists: it may name a directory with tokens.
+func (s *softHSM) prepare(account systemd.Account) error {
+	if _, err := os.Lstat(s.conf); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeDir(filepath.Dir(s.tokens)); err != nil {
+		return err
+	}
+	switch err := os.Mkdir(s.tokens, 0o700); {
+	case errors.Is(err, fs.ErrExist): // from an earlier installation
+	case err != nil:
+		return err
+	default:
+		if err := os.Lchown(s.tokens, int(account.UID), int(account.GID)); err != nil {
+			os.Remove(s.tokens)
+			return err
+		}
+	}
+	text := "# SoftHSM for Keyferry. Run SoftHSM's tools as the user " + account.User + ", or the daemon cannot read what they create.\n" +
+		"directories.tokendir = " + s.tokens + "\nobjectstore.backend = file\nlog.level = ERROR\n"
+	return writeFile(s.conf, []byte(text), 0o644, account)
+}

@@ -1,15 +1,15 @@
 package cryptoki
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"sync"
 	"time"
 
-	"github.com/miekg/pkcs11"
-
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/miekg/pkcs11"
 )
 
 // A failure is a return value with a reason for the log. Failures that are part of normal use have no reason.
@@ -91,4 +91,44 @@ func (r *recentFailures) first(text string, allow func() bool) bool {
 	maps.DeleteFunc(r.logged, func(_ string, at time.Time) bool { return time.Since(at) >= time.Minute })
 	r.logged[text] = time.Now()
 	return true
+}
+
+// nameOf returns the name of a return value, for the log. pkcs11.Error has them too, but needs cgo, which the agent is built without.
+func nameOf(rv uint64) string { return cmp.Or(returnNames[rv], fmt.Sprintf("%#x", rv)) }
+
+var returnNames = map[uint64]string{
+	pkcs11.CKR_ACTION_PROHIBITED:          "CKR_ACTION_PROHIBITED",
+	pkcs11.CKR_ARGUMENTS_BAD:              "CKR_ARGUMENTS_BAD",
+	pkcs11.CKR_ATTRIBUTE_READ_ONLY:        "CKR_ATTRIBUTE_READ_ONLY",
+	pkcs11.CKR_ATTRIBUTE_SENSITIVE:        "CKR_ATTRIBUTE_SENSITIVE",
+	pkcs11.CKR_ATTRIBUTE_TYPE_INVALID:     "CKR_ATTRIBUTE_TYPE_INVALID",
+	pkcs11.CKR_ATTRIBUTE_VALUE_INVALID:    "CKR_ATTRIBUTE_VALUE_INVALID",
+	pkcs11.CKR_CURVE_NOT_SUPPORTED:        "CKR_CURVE_NOT_SUPPORTED",
+	pkcs11.CKR_DATA_INVALID:               "CKR_DATA_INVALID",
+	pkcs11.CKR_DATA_LEN_RANGE:             "CKR_DATA_LEN_RANGE",
+	pkcs11.CKR_DEVICE_ERROR:               "CKR_DEVICE_ERROR",
+	pkcs11.CKR_ENCRYPTED_DATA_INVALID:     "CKR_ENCRYPTED_DATA_INVALID",
+	pkcs11.CKR_ENCRYPTED_DATA_LEN_RANGE:   "CKR_ENCRYPTED_DATA_LEN_RANGE",
+	pkcs11.CKR_FUNCTION_NOT_PARALLEL:      "CKR_FUNCTION_NOT_PARALLEL",
+	pkcs11.CKR_FUNCTION_NOT_SUPPORTED:     "CKR_FUNCTION_NOT_SUPPORTED",
+	pkcs11.CKR_FUNCTION_REJECTED:          "CKR_FUNCTION_REJECTED",
+	pkcs11.CKR_KEY_FUNCTION_NOT_PERMITTED: "CKR_KEY_FUNCTION_NOT_PERMITTED",
+	pkcs11.CKR_KEY_HANDLE_INVALID:         "CKR_KEY_HANDLE_INVALID",
+	pkcs11.CKR_KEY_SIZE_RANGE:             "CKR_KEY_SIZE_RANGE",
+	pkcs11.CKR_KEY_TYPE_INCONSISTENT:      "CKR_KEY_TYPE_INCONSISTENT",
+	pkcs11.CKR_MECHANISM_INVALID:          "CKR_MECHANISM_INVALID",
+	pkcs11.CKR_MECHANISM_PARAM_INVALID:    "CKR_MECHANISM_PARAM_INVALID",
+	pkcs11.CKR_OBJECT_HANDLE_INVALID:      "CKR_OBJECT_HANDLE_INVALID",
+	pkcs11.CKR_OPERATION_ACTIVE:           "CKR_OPERATION_ACTIVE",
+	pkcs11.CKR_OPERATION_NOT_INITIALIZED:  "CKR_OPERATION_NOT_INITIALIZED",
+	pkcs11.CKR_PIN_INCORRECT:              "CKR_PIN_INCORRECT",
+	pkcs11.CKR_RANDOM_SEED_NOT_SUPPORTED:  "CKR_RANDOM_SEED_NOT_SUPPORTED",
+	pkcs11.CKR_SESSION_READ_ONLY:          "CKR_SESSION_READ_ONLY",
+	pkcs11.CKR_SIGNATURE_INVALID:          "CKR_SIGNATURE_INVALID",
+	pkcs11.CKR_SIGNATURE_LEN_RANGE:        "CKR_SIGNATURE_LEN_RANGE",
+	pkcs11.CKR_TEMPLATE_INCOMPLETE:        "CKR_TEMPLATE_INCOMPLETE",
+	pkcs11.CKR_TOKEN_NOT_PRESENT:          "CKR_TOKEN_NOT_PRESENT",
+	pkcs11.CKR_USER_ALREADY_LOGGED_IN:     "CKR_USER_ALREADY_LOGGED_IN",
+	pkcs11.CKR_USER_NOT_LOGGED_IN:         "CKR_USER_NOT_LOGGED_IN",
+	pkcs11.CKR_USER_TYPE_INVALID:          "CKR_USER_TYPE_INVALID",
 }

@@ -1,11 +1,12 @@
 // Package failover makes the nodes of a cluster look like one slot. It spreads requests over them, and hides nodes that fail.
 //
-// Requests that change nothing go to the next node when one fails or is silent (ask.go, choose.go). A change stays on one node
+// Requests that change nothing go to the next node when one fails or is silent (request.go, choose.go). A change stays on one node
 // unless that node says that it did nothing (change.go). Listings are merged so that a node that is behind does no harm (view.go).
 package failover
 
 import (
 	"context"
+	"crypto/hmac"
 	"crypto/tls"
 	"log/slog"
 	"slices"
@@ -156,4 +157,57 @@ func (s *Slot) Renew(ctx context.Context, next *tls.Certificate) (*tls.Certifica
 		return nil, err
 	}
 	return by.certificate, nil
+}
+
+// wrongPINPause delays a user's next attempt after a wrong PIN. A correct PIN is delayed too, or else the timing would reveal
+// the answer. Other users are not delayed, so that one user cannot keep them from logging in.
+const wrongPINPause = time.Second
+
+type pinCheck struct {
+	accepted atomic.Pointer[p11client.Proof] // the proof that a node has accepted; a client's PIN never changes
+	gates    sync.Map                        // for each user, a channel that is full during an attempt and its pause
+}
+
+// Login implements p11client.Slot.
+func (s *Slot) Login(ctx context.Context, pin []byte) (p11client.Proof, error) {
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+	g, _ := s.pin.gates.LoadOrStore(userOf(ctx), make(chan struct{}, 1))
+	gate := g.(chan struct{})
+	select {
+	case gate <- struct{}{}:
+	case <-ctx.Done():
+		return nil, s.note(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.Throttled, "too many attempts of this user to log in are waiting"))
+	}
+	proof := p11client.NewProof(s.config.Secret, pin)
+	err := s.Check(ctx, proof)
+	if p11client.CodeOf(err) == p11client.WrongPIN {
+		time.AfterFunc(wrongPINPause, func() { <-gate })
+	} else {
+		<-gate
+	}
+	if err != nil {
+		return nil, err
+	}
+	return proof, nil
+}
+
+// Check implements p11client.Slot. It needs no delay: without the agent's secret, a proof cannot be used to guess a PIN.
+func (s *Slot) Check(ctx context.Context, p p11client.Proof) error {
+	if accepted := s.pin.accepted.Load(); accepted != nil {
+		if hmac.Equal(*accepted, p) {
+			return nil
+		}
+		return s.note(ctx, p11client.OpLogin.Name, p11client.Errorf(p11client.WrongPIN, "this is not the PIN of the client %s", s.Welcome().Client))
+	}
+	frame, err := p11client.OpLogin.Encode(p, p11client.None{})
+	if err == nil {
+		all, _ := s.members()
+		_, _, err = question[p11client.None, p11client.None]{slot: s, op: p11client.OpLogin, frame: frame, nodes: all}.ask(ctx)
+	}
+	if err == nil {
+		accepted := slices.Clone(p)
+		s.pin.accepted.Store(&accepted)
+	}
+	return s.note(ctx, p11client.OpLogin.Name, err)
 }

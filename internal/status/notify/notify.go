@@ -4,6 +4,8 @@ package notify
 import (
 	"context"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster"
 )
 
 // A Message says that a problem has begun or ended, or that a request waits for approval or no longer does.
@@ -44,3 +46,140 @@ type Recipient struct {
 type Partial struct{ Err error }
 
 func (p Partial) Error() string { return p.Err.Error() }
+
+// A Host gives a Reporter access to its node.
+type Host interface {
+	Standing() Standing
+
+	// Look returns the problems that only this node knows of or, if all is set, those of its status page. It also returns
+	// the open notices that are verified to be resolved.
+	Look(all bool, open []cluster.Notice) Sight
+
+	// Describe returns the text for a notice whose problem this node has not seen.
+	Describe(cluster.Notice) Wording
+
+	// Ask and Deliver call Answer and Send on another node.
+	Ask(ctx context.Context, node string, q Question) (Report, error)
+	Deliver(ctx context.Context, node string, p Parcel) error
+
+	// Shared returns the replicated ledger, and Share changes it.
+	Shared() cluster.Notices
+	Share(context.Context, *cluster.RecordNotices) error
+
+	// Kept returns the node's own ledger, which Keep stores.
+	Kept() (cluster.Notices, error)
+	Keep(cluster.Notices) error
+}
+
+// Standing is a snapshot of a node's role and of the members of its cluster.
+type Standing struct {
+	Cluster   string
+	Role      Role
+	Members   []string // nil while the node is sealed
+	Answering []string // other members that answer
+	Notifying []string // those of them that have recipients
+}
+
+// A Role determines which problems a node reports.
+type Role int
+
+// Roles.
+const (
+	Follower Role = iota // nothing
+	Leader               // all problems, in the replicated ledger
+	StandIn              // all problems, in its own ledger: older nodes cannot replicate one
+	Alone                // its own problems, in its own ledger: it is sealed or has no majority
+	Outside              // only the end of its open notices: it was removed, or is not yet a member
+)
+
+// Kinds of notices that have special rules.
+const (
+	KindApproval  = "approval_waiting"
+	KindRecipient = "recipient_fails"
+)
+
+// A Finding is a problem or a waiting request that a node sees now.
+type Finding struct {
+	ID       string  `json:"id"`
+	Kind     string  `json:"kind"`
+	Node     string  `json:"node,omitempty"`
+	Subject  string  `json:"subject,omitempty"`
+	Severity string  `json:"severity"`
+	Witness  string  `json:"witness,omitempty"` // the node that found it, if no other node can
+	Passing  bool    `json:"passing,omitempty"` // it usually ends without intervention
+	Wording  Wording `json:"wording"`           // without key labels
+	Labeled  Wording `json:"labeled,omitzero"`  // as on the status page, if that can name keys
+}
+
+// A Wording is the text that users read about a problem.
+type Wording struct {
+	Text   string `json:"text"`
+	Remedy string `json:"remedy,omitempty"`
+	URL    string `json:"url,omitempty"`
+}
+
+// A Sight is the result of one node's check. A problem that is in neither list may or may not exist.
+type Sight struct {
+	Found []Finding `json:"found,omitempty"` // the most urgent first
+	Over  []string  `json:"over,omitempty"`  // IDs
+}
+
+// A Question asks a node for its recipients and, optionally, for its problems.
+type Question struct {
+	Look bool             `json:"look"`
+	Open []cluster.Notice `json:"open,omitempty"` // the notices of which the node is the witness
+}
+
+// A Report answers a Question.
+type Report struct {
+	Sight
+	Outlets []Outlet `json:"outlets"`
+	Absent  []string `json:"absent,omitempty"` // only if problems were not requested: the keys of notices that end unless their problems return
+}
+
+// An Outlet is a recipient on one node, with the last results since that node started. It is shown, but not replicated.
+type Outlet struct {
+	Name      string        `json:"name"`
+	Node      string        `json:"node"`
+	Kind      string        `json:"kind"`
+	Where     string        `json:"where"`
+	Severity  string        `json:"severity"`
+	Approvals bool          `json:"approvals"`
+	KeyLabels bool          `json:"key_labels"`
+	Repeat    time.Duration `json:"repeat_ns,omitempty"`
+
+	Delivered time.Time `json:"delivered,omitzero"`
+	Failed    time.Time `json:"failed,omitzero"` // zero if the last attempt succeeded
+	Error     string    `json:"error,omitempty"`
+	Partial   bool      `json:"partial,omitempty"` // the last attempt has reached only some addresses
+	Renewed   time.Time `json:"renewed,omitzero"`  // when its settings were last read, or it last accepted a test
+}
+
+// A Parcel holds messages for one recipient.
+type Parcel struct {
+	Recipient string   `json:"recipient"`
+	Letters   []Letter `json:"letters"`
+}
+
+// A Letter holds a message without key labels. The sending node uses Labeled instead if its own configuration allows that.
+type Letter struct {
+	Message Message `json:"message"`
+	Labeled Wording `json:"labeled,omitzero"`
+}
+
+// Timing holds the delays of a Reporter. docs/guides/notifications.md explains the defaults.
+type Timing struct {
+	Every    time.Duration // between two checks
+	Bad      time.Duration // how long a problem of that severity must last to be reported
+	Other    time.Duration // likewise for lower severities
+	Passing  time.Duration // likewise for problems that usually end without intervention
+	Clear    time.Duration // how long a problem must be resolved for its end to be reported
+	Settle   time.Duration // how long a node must have run to know that a problem is resolved
+	Retry    time.Duration // after the first failure; it doubles with each further one
+	MaxRetry time.Duration
+	Expire   time.Duration // how long an end is kept for a recipient that fails
+}
+
+// Default is the timing of a daemon.
+var Default = Timing{Every: 10 * time.Second, Bad: 2 * time.Minute, Other: 5 * time.Minute, Passing: 15 * time.Minute, Clear: time.Minute,
+	Settle: 2 * time.Minute, Retry: 15 * time.Second, MaxRetry: 5 * time.Minute, Expire: 7 * 24 * time.Hour}
