@@ -18,22 +18,22 @@ import (
 	"golang.org/x/crypto/argon2"
 )
 
-// Accounts are the people who log in.
+// Accounts manages user accounts and their logins.
 type Accounts struct {
 	h      *acts.Host
 	around Around
 
 	hashing chan struct{} // bounds the memory that logins take
 	crowd   *crowd
-	turns   turns // of tries at an account
+	turns   turns // serializes the attempts on each account
 
 	mu    sync.Mutex
 	fails map[string]failures // by account
-	used  map[string]uint64   // by account: the time step of the last one-time password taken here
+	used  map[string]uint64   // by account: the time step of the last one-time password accepted here
 	cost  hashCost
 }
 
-// A hashCost is what argon2id is asked to spend (RFC 9106).
+// A hashCost holds the parameters of argon2id (RFC 9106).
 type hashCost struct {
 	passes, memory uint32 // memory in KiB
 	threads        uint8
@@ -53,12 +53,12 @@ const (
 	maxPassword = 256 // bytes
 )
 
-// Around is what accounts need of the node besides its Host.
+// Around holds the dependencies of Accounts besides the Host.
 type Around struct {
-	Sessions   func() SessionKeeper // of this node; nil before the console is there
+	Sessions   func() SessionKeeper // of this node; nil until the console has started
 	Others     Others
 	CheckCode  func(typed string) error // compares with the one-time code of the first start
-	NewCode    func() (string, error)   // makes one
+	NewCode    func() (string, error)   // creates such a code
 	WeakHashes bool                     // for tests, which log in often
 }
 
@@ -69,17 +69,18 @@ type Others interface {
 }
 
 func New(h *acts.Host, around Around) *Accounts {
-	a := &Accounts{h: h, around: around, hashing: make(chan struct{}, hashAtOnce()), crowd: newCrowd(), fails: map[string]failures{}, used: map[string]uint64{}, cost: passwordCost}
+	a := &Accounts{h: h, around: around, hashing: make(chan struct{}, hashAtOnce()), crowd: newCrowd(),
+		fails: map[string]failures{}, used: map[string]uint64{}, cost: passwordCost}
 	if around.WeakHashes {
 		a.cost = leastCost
 	}
 	return a
 }
 
-// Any reports whether there is an account at all; before that, the first administrator can be made.
+// Any reports whether any account exists. Until then, the first administrator can be created.
 func (a *Accounts) Any() bool { return len(a.h.State().Accounts) > 0 }
 
-// CreateFirst makes the first administrator, for whoever has the one-time code from the node's console.
+// CreateFirst creates the first administrator. It requires the one-time code from the node's console.
 func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string) error {
 	if a.Any() {
 		return acts.Refuse("there is an administrator already")
@@ -104,7 +105,7 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 	return a.h.Store.Drop(store.Start, store.Single)
 }
 
-// firstRoles are what the first account may do: everything, until it has given roles to others.
+// firstRoles returns the roles of the first account, which may do everything until it assigns roles to others.
 func firstRoles() []cluster.RoleGrant {
 	return []cluster.RoleGrant{{Role: cluster.SecurityOfficer}, {Role: cluster.CryptoOfficer}}
 }
@@ -118,7 +119,7 @@ func (a *Accounts) ChangePassword(ctx context.Context, actor cluster.Actor, old,
 	if err := CheckPassword(password); err != nil {
 		return err
 	}
-	if password == old { // a temporary password would stay known to whoever set it
+	if password == old { // the officer who set a temporary password would still know it
 		return acts.Refuse("the new password is the same as the current one")
 	}
 	hash, err := a.hash(ctx, password)
@@ -146,7 +147,7 @@ func CheckPassword(password string) error {
 	return nil
 }
 
-// unknown has the cost of a real hash and no password.
+// unknown returns a hash that costs as much as a real one and matches no password.
 func (c hashCost) unknown() string { return c.encode(make([]byte, hashSalt), make([]byte, hashSize)) }
 
 func (c hashCost) encode(salt, sum []byte) string {
@@ -154,7 +155,7 @@ func (c hashCost) encode(salt, sum []byte) string {
 	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, c.memory, c.passes, c.threads, b64.EncodeToString(salt), b64.EncodeToString(sum))
 }
 
-// readCost holds the parameters of a stored hash to what a node is ready to spend.
+// readCost validates the parameters of a stored hash against this node's limits.
 func readCost(memory, passes, threads int) (hashCost, error) {
 	if memory < int(leastCost.memory) || memory > 4*int(passwordCost.memory) || passes < 1 || passes > 16 || threads < 1 || threads > 8 {
 		return hashCost{}, errors.New("unknown parameters of argon2id")
@@ -162,7 +163,6 @@ func readCost(memory, passes, threads int) (hashCost, error) {
 	return hashCost{uint32(passes), uint32(memory), uint8(threads)}, nil
 }
 
-// hash makes the stored form of a password.
 func (a *Accounts) hash(ctx context.Context, password string) (string, error) {
 	salt := make([]byte, hashSalt)
 	rand.Read(salt)
@@ -170,7 +170,6 @@ func (a *Accounts) hash(ctx context.Context, password string) (string, error) {
 	return a.cost.encode(salt, sum), err
 }
 
-// verify compares a password with its stored form.
 func (a *Accounts) verify(ctx context.Context, encoded, password string) (bool, error) {
 	var v, memory, passes, threads int
 	parts := strings.Split(encoded, "$")
@@ -193,7 +192,7 @@ func (a *Accounts) verify(ctx context.Context, encoded, password string) (bool, 
 	return err == nil && subtle.ConstantTimeCompare(got, want) == 1, err
 }
 
-// argon2 waits for its turn, and gives the memory back when nobody else waits.
+// argon2 derives a key once a hashing slot is free, and returns the memory to the system if no other hash is running.
 func (a *Accounts) argon2(ctx context.Context, password string, salt []byte, cost hashCost, size uint32) ([]byte, error) {
 	select {
 	case a.hashing <- struct{}{}:
@@ -208,11 +207,10 @@ func (a *Accounts) argon2(ctx context.Context, password string, salt []byte, cos
 	return sum, nil
 }
 
-// FirstStart is who acts when somebody uses a one-time code of the first start.
+// FirstStart is the actor name for actions with the one-time code of the first start.
 const FirstStart = "first start"
 
-// NewFirstCode makes a one-time code with which the first administrator can make an account. There is
-// none any more once there is an account.
+// NewFirstCode creates the one-time code for the first administrator. It fails once an account exists.
 func (a *Accounts) NewFirstCode() (string, error) {
 	if len(a.h.State().Accounts) > 0 {
 		return "", acts.Refuse("there is an administrator already, so there is no code for the first one")
@@ -220,8 +218,7 @@ func (a *Accounts) NewFirstCode() (string, error) {
 	return a.around.NewCode()
 }
 
-// Knows reports whether password is that of an account. For one that does not exist, which is the zero value, that takes as long.
-// It counts no tries.
+// Knows reports whether password is that of a. It takes as long for the zero Account, and counts no attempts.
 func Knows(ctx context.Context, a cluster.Account, password string) (bool, error) {
 	check := New(nil, Around{})
 	hash := a.Hash

@@ -14,8 +14,8 @@ import (
 // MaxCertificate bounds the file of a client certificate, in bytes: one with RSA 8192 has about 3 kB.
 const MaxCertificate = 16 << 10
 
-// ReadCertificate reads a certificate as people have it, also with those of its issuers beside it. A file with a private
-// key in it is refused, so that nobody gets into the habit of uploading one.
+// ReadCertificate parses a certificate in any common format, optionally with its issuers. It refuses a file with a private key, so
+// that users do not get used to uploading one.
 func ReadCertificate(b []byte) (*x509.Certificate, error) {
 	if b == nil {
 		return nil, acts.Refuse("choose the file with the certificate")
@@ -36,7 +36,6 @@ func ReadCertificate(b []byte) (*x509.Certificate, error) {
 	return cert, nil
 }
 
-// usableForLogin refuses certificates that are not for this.
 func usableForLogin(cert *x509.Certificate, now time.Time) error {
 	switch {
 	case now.Before(cert.NotBefore):
@@ -54,8 +53,8 @@ func usableForLogin(cert *x509.Certificate, now time.Time) error {
 	return nil
 }
 
-// AddCertificate registers a certificate for an account: one's own, or, by whoever manages accounts,
-// another's. name is for people; the subject serves where it is empty.
+// AddCertificate registers a certificate for the actor's account or, with the right to manage accounts, for another. name is for
+// display, and defaults to the subject.
 func (a *Accounts) AddCertificate(ctx context.Context, actor cluster.Actor, account, name string, cert *x509.Certificate) error {
 	if err := usableForLogin(cert, time.Now()); err != nil {
 		return err
@@ -64,12 +63,13 @@ func (a *Accounts) AddCertificate(ctx context.Context, actor cluster.Actor, acco
 	if name == "" {
 		name = clipName(subject)
 	}
-	c := cluster.ClientCertificate{Fingerprint: cluster.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer, NotAfter: cert.NotAfter.UTC(), Name: name}
+	c := cluster.ClientCertificate{Fingerprint: cluster.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer,
+		NotAfter: cert.NotAfter.UTC(), Name: name}
 	_, err := a.h.Cluster.Apply(ctx, &cluster.AddCertificate{Name: account, Certificate: c}, actor)
 	return err
 }
 
-// clipName makes the name of a factor from a longer text.
+// clipName shortens a text to the length of a factor's name.
 func clipName(s string) string {
 	const most = 48
 	if s == "" {
@@ -85,14 +85,12 @@ func clipName(s string) string {
 	return string(out)
 }
 
-// CertificateAccount is the account that a certificate is registered for; "" when it is for none. That it
-// may log in, LoginByCertificate decides.
+// CertificateAccount returns the account for which a certificate is registered, or "". Only LoginByCertificate decides on a login.
 func (a *Accounts) CertificateAccount(cert *x509.Certificate) string {
 	return a.h.State().CertificateOwner(cluster.CertificateHash(cert.Raw))
 }
 
-// LoginByCertificate logs the holder of a certificate in. The caller got it from a TLS handshake, which
-// proves that its private key is there.
+// LoginByCertificate logs in the holder of a certificate. It must come from a TLS handshake, which proves the private key.
 func (a *Accounts) LoginByCertificate(ctx context.Context, cert *x509.Certificate, from string) (*Login, error) {
 	s := a.h.State()
 	account, ok := s.Accounts[s.CertificateOwner(cluster.CertificateHash(cert.Raw))]
@@ -107,8 +105,8 @@ func (a *Accounts) LoginByCertificate(ctx context.Context, cert *x509.Certificat
 	return l, a.opened(ctx, l)
 }
 
-// CertificateIssuers are the names of the issuers, in DER, of all certificates that may log in: what a
-// browser needs to offer the right ones, and others none. Empty, none is asked for.
+// CertificateIssuers returns the issuer names (DER) of all certificates that may log in, so that browsers offer only those. If it is
+// empty, no certificate is requested.
 func (a *Accounts) CertificateIssuers() [][]byte {
 	var list [][]byte
 	seen := map[string]bool{}

@@ -8,24 +8,24 @@ import (
 	"time"
 )
 
-// ErrCrowd says that more people log in than a node can look at.
+// ErrCrowd reports that more logins are waiting than the node can check.
 var ErrCrowd = errors.New("too many people are logging in to this node: try again in a few seconds, or use a passkey or another node")
 
-// A crowd is who waits at the door to have a password looked at. Whoever has logged in from the same place before goes
-// past it: a stranger who tries passwords from everywhere must not keep people out.
+// A crowd queues password checks from unknown addresses. Addresses with an earlier login bypass it, so that an attacker who guesses
+// from many addresses cannot lock users out.
 type crowd struct {
-	next    chan struct{} // strangers whose password is looked at now, or next
-	waiting chan struct{} // all strangers
+	next    chan struct{} // checks that are running or next
+	waiting chan struct{} // all queued checks
 
 	mu     sync.Mutex
-	places map[string]time.Time // from where people have logged in, and when last
+	places map[string]time.Time // by address: the last successful login
 }
 
 func newCrowd() *crowd {
 	return &crowd{next: make(chan struct{}, hashAtOnce()), waiting: make(chan struct{}, maxStrangers), places: map[string]time.Time{}}
 }
 
-// enter waits until it is somebody's turn. They call leave once their password was looked at.
+// enter waits for the turn of a login from an address. The caller must call leave after checking the password.
 func (c *crowd) enter(ctx context.Context, from string) (leave func(), err error) {
 	if c.knows(from) {
 		return func() {}, nil
@@ -51,7 +51,7 @@ func (c *crowd) knows(from string) bool {
 	return known
 }
 
-// remember is for whoever has logged in. When there are too many places, the one that was longest not used is forgotten.
+// remember records a successful login from an address. Beyond maxPlaces, it evicts the least recently used one.
 func (c *crowd) remember(from string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,16 +68,14 @@ func (c *crowd) remember(from string) {
 	delete(c.places, oldest)
 }
 
-// What strangers at the door can make a node spend at once.
 const (
-	// maxStrangers bounds those who wait to have a password looked at and have not logged in from the same place before.
-	// The last one waits three to six seconds; who would have to wait longer is told so at once.
+	// maxStrangers bounds the queue. The last login waits three to six seconds; later ones are refused immediately.
 	maxStrangers = 40
 
-	// maxPlaces bounds the places that are remembered: five for each account that there can be.
+	// maxPlaces bounds the remembered addresses: five for each possible account.
 	maxPlaces = 1000
 )
 
-// hashAtOnce bounds the hashes that are computed at a time: each takes 64 MiB and a core for 0.15 s. One core is left for
-// Raft, or a crowd at the login page would cost the cluster its leader.
+// hashAtOnce returns the limit of concurrent hashes: each takes 64 MiB and a core for 0.15 s. One core is left for Raft, or a flood
+// of logins would cost the cluster its leader.
 func hashAtOnce() int { return max(1, min(2, runtime.GOMAXPROCS(0)-1)) }

@@ -8,35 +8,34 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 )
 
-// Wrong passwords in a row, on one node. After freeTries the account has to wait, each time twice as
-// long; after lockAfter it is locked for lockTime, which the cluster is told, so that it is seen and can
-// be lifted on any node. Each node counts for itself: a stranger at one console must not be able to keep
-// people out everywhere. Passkeys and certificates, which nobody can guess, open a locked account.
+// Limits on consecutive wrong passwords. After freeTries, the wait doubles with each attempt. After lockAfter, the account is locked
+// for lockTime; the lock is replicated, so that any node can show and lift it. Each node counts separately, so that an attacker at
+// one console cannot lock users out everywhere. Passkeys and certificates cannot be guessed, and bypass a lock.
 const (
 	freeTries = 5
 	firstWait = 30 * time.Second
 	lockAfter = 10
 	lockTime  = time.Hour
 
-	mostFailures = 10_000 // accounts, or names that are none, that are remembered
+	mostFailures = 10_000 // bounds the tracked names, whether or not they are accounts
 )
 
-// failures are the wrong passwords in a row.
+// failures counts consecutive wrong passwords.
 type failures struct {
 	count int
-	until time.Time // no password is looked at before
+	until time.Time // no password is checked before
 	told  bool      // the cluster knows of the lock
-	hash  string    // of the password that they were not
+	hash  string    // the account's password hash at the time
 }
 
-// mayTry counts accounts that there are and accounts that there are not alike.
+// mayTry reports whether name may try a password now, or until when it must wait. It treats unknown accounts like existing ones.
 func (a *Accounts) mayTry(name string) (until time.Time, ok bool) {
 	lock, listed := a.lock(name)
 	hash := a.h.State().Accounts[name].Hash
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	f := a.fails[name]
-	if f.told && !listed || f.hash != hash { // somebody has lifted it, or there is another password
+	if f.told && !listed || f.hash != hash { // the lock was lifted, or the password has changed
 		delete(a.fails, name)
 		f = failures{}
 	}
@@ -57,17 +56,16 @@ func (a *Accounts) lock(name string) (cluster.Lock, bool) {
 	return cluster.Lock{}, false
 }
 
-// forgive forgets the wrong tries after a right one.
+// forgive resets the count after a successful attempt.
 func (a *Accounts) forgive(name string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.fails, name)
 }
 
-// failed counts a wrong password. Of an account that there is, the first after a right one and each lock
-// are recorded: an entry for each try would push everything else out of the audit trail. That is done
-// later and elsewhere, so that the time an answer takes does not tell which accounts there are; and names
-// of no account are recorded nowhere, since people type passwords into the wrong field.
+// failed counts a wrong password. For an existing account it audits only the first failure and each lock, since an entry for each
+// attempt would flood the log. It does so in the background, so that timing does not reveal which accounts exist. Unknown names are
+// never recorded, because users type passwords into the wrong field.
 func (a *Accounts) failed(name, from string) {
 	account, known := a.h.State().Accounts[name]
 	f := a.count(name, account.Hash)
@@ -86,8 +84,7 @@ func (a *Accounts) failed(name, from string) {
 	}
 }
 
-// count adds a wrong try; hash is that of the password, "" where there is none. The table is bounded: when
-// strangers fill it, those that wait no more go first.
+// count adds a wrong attempt; hash is the account's password hash, or "". When the table is full, entries that no longer wait go first.
 func (a *Accounts) count(name, hash string) failures {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -114,7 +111,7 @@ func (a *Accounts) count(name, hash string) failures {
 	return f
 }
 
-// tellLock makes a lock known to the cluster, or to the audit trail later where there is no quorum now.
+// tellLock replicates a lock. Without a quorum, it leaves a note that reaches the audit log later.
 func (a *Accounts) tellLock(name string, f failures, from string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

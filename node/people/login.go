@@ -11,28 +11,28 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Login is somebody who is logging in, or has: which account, how, and what the account was at that
-// moment. A session that begins with it ends when any of that changes.
+// A Login is a login in progress or completed: the account, the method, and the state of the account at that moment. A session that
+// begins with it ends when that state changes.
 type Login struct {
 	Account string
-	Method  string // for people: "password", "passkey"
+	Method  string // for display: "password", "passkey"
 	Hash    string // of the password
 	Epoch   uint64 // how often all sessions were ended
 
-	from   string // where the person is
+	from   string // the client's address
 	trying sync.Mutex
-	secret []byte // of the one-time password that is needed yet
+	secret []byte // of the one-time password that is still required
 	until  time.Time
 }
 
-// NeedsCode reports whether a one-time password is needed yet, for Accounts.Code.
+// NeedsCode reports whether the login still requires a one-time password, for Accounts.Code.
 func (l *Login) NeedsCode() bool {
 	l.trying.Lock()
 	defer l.trying.Unlock()
 	return l.secret != nil
 }
 
-// Actor is who acts once the login is complete.
+// Actor returns the actor of a completed login.
 func (l *Login) Actor() cluster.Actor {
 	return cluster.Actor{Kind: cluster.ByAccount, Name: l.Account}
 }
@@ -41,25 +41,24 @@ func newLogin(account cluster.Account, method, from string) *Login {
 	return &Login{Account: account.Name, Method: method, Hash: account.Hash, Epoch: account.SessionEpoch, from: from}
 }
 
-// LoginTime is how long somebody may take from the first step of a login to the last.
+// LoginTime bounds the time from the first step of a login to the last.
 const LoginTime = 5 * time.Minute
 
-// Errors of logging in. They tell a stranger nothing about which accounts there are.
+// Login errors. They do not reveal which accounts exist.
 var (
 	ErrLogin   = errors.New("the account name or the password is wrong")
 	ErrCode    = errors.New("the one-time password is wrong or was already used")
 	ErrTooLate = errors.New("the login took too long or was started in another window: start again")
 )
 
-// WaitError says that an account takes no password for a while.
+// WaitError reports that an account accepts no password for a while.
 type WaitError struct{ Until time.Time }
 
 func (w *WaitError) Error() string {
 	return fmt.Sprintf("too many wrong passwords: this account is locked until %s", w.Until.UTC().Format("15:04:05 UTC"))
 }
 
-// Login checks a password. from says where the person is, for the audit trail. When the account has
-// one-time passwords, the Login needs one yet.
+// Login checks a password. from is the client's address, for the audit log. The result may still need a one-time password.
 func (a *Accounts) Login(ctx context.Context, name, password, from string) (*Login, error) {
 	leave, err := a.crowd.enter(ctx, from)
 	if err != nil {
@@ -75,7 +74,7 @@ func (a *Accounts) Login(ctx context.Context, name, password, from string) (*Log
 		a.forgive(name)
 		return l, a.opened(ctx, l)
 	}
-	// The wrong tries stay counted: whoever knows the password must not get free tries of the code.
+	// Failures stay counted: knowing the password must not give free attempts at the code.
 	if l.secret, err = a.unseal(ctx, account, password); err != nil {
 		return nil, err
 	}
@@ -83,7 +82,7 @@ func (a *Accounts) Login(ctx context.Context, name, password, from string) (*Log
 	return l, nil
 }
 
-// prove looks at a password, and counts a wrong one. A disabled account is like one that is not there.
+// prove checks a password, and counts a wrong one. A disabled account is treated as unknown.
 func (a *Accounts) prove(ctx context.Context, name, password, from string) (cluster.Account, error) {
 	none := cluster.Account{}
 	if len(name) > 64 || len(password) > maxPassword {
@@ -155,13 +154,12 @@ func (a *Accounts) opened(ctx context.Context, l *Login) error {
 	return a.h.Acts.Note(ctx, l.Actor(), cluster.NoteLogin, "account/"+l.Account, cluster.Done, "by "+l.Method+" from "+l.from)
 }
 
-// Left records that a person ended their session.
+// Left records a logout.
 func (a *Accounts) Left(ctx context.Context, actor cluster.Actor, from string) error {
 	return a.h.Acts.Note(ctx, actor, cluster.NoteLogout, "account/"+actor.Name, cluster.Done, "from "+from)
 }
 
-// Confirm wants the password of the account that is logged in again, before what would let whoever sits
-// at a screen that was left open come back later.
+// Confirm checks the actor's password again, before an action that would give lasting access from an unattended session.
 func (a *Accounts) Confirm(ctx context.Context, actor cluster.Actor, password string) error {
 	_, err := a.confirm(ctx, actor, password)
 	return err
@@ -181,8 +179,7 @@ func (a *Accounts) confirm(ctx context.Context, actor cluster.Actor, password st
 	return account, err
 }
 
-// Prove checks the password of an account where nobody logs in: for one act at a node's console. Where the
-// account has one-time passwords the password alone proves nothing, and is not looked at.
+// Prove checks a password without a login, for one act at a node's console. It refuses accounts with one-time passwords unchecked.
 func (a *Accounts) Prove(ctx context.Context, name, password, from string) error {
 	if len(a.h.State().Accounts[name].TOTP.Sealed) > 0 {
 		return acts.Refuse("the account %q also needs a one-time password: use WebConf", name)
@@ -194,7 +191,7 @@ func (a *Accounts) Prove(ctx context.Context, name, password, from string) error
 	return err
 }
 
-// factorKinds are the kinds of ways to log in that an account has.
+// factorKinds lists an account's kinds of login factor.
 func factorKinds(f cluster.Factors) []string {
 	kinds := []string{}
 	if len(f.TOTP.Sealed) > 0 {

@@ -17,19 +17,17 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Passkeys are WebAuthn credentials (WebAuthn level 3) that log in by themselves: the device that holds
-// one is the first factor, and the finger or PIN that opens the device, which is always asked for, the
-// second.
+// Passkeys handles WebAuthn (level 3) credentials, which log in without a password. The device is the first factor, and its
+// fingerprint or PIN, which is always required, is the second.
 type Passkeys struct {
 	h        *acts.Host
 	accounts *Accounts
 
 	web *webauthn.WebAuthn
-	why error // why there are none
+	why error // why passkeys are unavailable
 }
 
-// CheckPasskeyDomain reports whether passkeys can be for a domain at a console with this URL. A browser
-// gives them only to names in the domain, and to no IP addresses.
+// CheckPasskeyDomain checks that a console URL can use passkeys for a domain. Browsers allow only names in it, and no IP addresses.
 func CheckPasskeyDomain(domain, consoleURL string) error {
 	u, err := url.Parse(consoleURL)
 	if err != nil {
@@ -45,7 +43,7 @@ func CheckPasskeyDomain(domain, consoleURL string) error {
 	return nil
 }
 
-// NewPasskeys are those of a node whose configuration names this domain, and whose console has this URL.
+// NewPasskeys returns the Passkeys for a domain and a console URL.
 func NewPasskeys(h *acts.Host, accounts *Accounts, domain, console string) *Passkeys {
 	p := &Passkeys{h: h, accounts: accounts}
 	if domain == "" {
@@ -63,9 +61,10 @@ func NewPasskeys(h *acts.Host, accounts *Accounts, domain, console string) *Pass
 	var err error
 	p.web, err = webauthn.New(&webauthn.Config{
 		RPID: domain, RPDisplayName: "Keyferry", RPOrigins: []string{console},
-		AttestationPreference:  protocol.PreferNoAttestation, // whom a device is from decides nothing here
-		AuthenticatorSelection: protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementRequired, UserVerification: protocol.VerificationRequired},
-		Timeouts:               webauthn.TimeoutsConfig{Login: timeout, Registration: timeout},
+		AttestationPreference: protocol.PreferNoAttestation, // the maker of a device does not matter
+		AuthenticatorSelection: protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementRequired,
+			UserVerification: protocol.VerificationRequired},
+		Timeouts: webauthn.TimeoutsConfig{Login: timeout, Registration: timeout},
 	})
 	if err != nil {
 		p.why = acts.Refuse("passkeys are not possible with this configuration: %v", err)
@@ -73,29 +72,29 @@ func NewPasskeys(h *acts.Host, accounts *Accounts, domain, console string) *Pass
 	return p
 }
 
-// Offered is nil when this console has passkeys; otherwise it says why not.
+// Offered returns nil if this console supports passkeys, or else the reason.
 func (p *Passkeys) Offered() error { return p.why }
 
-// Domain is whose passkeys they are.
+// Domain returns the relying party ID.
 func (p *Passkeys) Domain() string { return p.web.Config.RPID }
 
-// A Ceremony is one exchange with a browser's authenticator. Its challenge is good for one answer; whoever
-// keeps it has to give it to one browser only, and forget it with the answer.
+// A Ceremony is one exchange with a browser's authenticator. Its challenge is for one answer: the caller must give it to only one
+// browser, and discard it after the answer.
 type Ceremony struct {
 	Options string // JSON, for the browser: PublicKeyCredentialCreationOptionsJSON or ...RequestOptionsJSON
 
 	session webauthn.SessionData
-	account string // registering: whose
-	name    string // registering: of the passkey
+	account string // registration: the account
+	name    string // registration: the name of the passkey
 }
 
-// person is an account as the library wants it.
+// person adapts an account to webauthn.User.
 type person struct {
 	account cluster.Account
 	cluster string
 }
 
-// WebAuthnID is the user handle: the same on all nodes, and telling nobody who holds the device a name.
+// WebAuthnID returns the user handle, which is the same on all nodes and does not reveal the account name.
 func (p person) WebAuthnID() []byte {
 	sum := sha256.Sum256([]byte("keyferry passkey\x00" + p.cluster + "\x00" + p.account.Name))
 	return sum[:]
@@ -118,7 +117,7 @@ func (p *Passkeys) person(name string) person {
 	return person{s.Accounts[name], s.Cluster.ID}
 }
 
-// BeginLogin makes a challenge for whoever has a passkey.
+// BeginLogin creates a challenge for any passkey.
 func (p *Passkeys) BeginLogin() (*Ceremony, error) {
 	if p.why != nil {
 		return nil, p.why
@@ -131,10 +130,10 @@ func (p *Passkeys) BeginLogin() (*Ceremony, error) {
 	return &Ceremony{Options: string(b), session: *session}, err
 }
 
-// errPasskey tells a stranger nothing about which of the checks failed.
+// errPasskey does not reveal which check failed.
 var errPasskey = acts.Refuse("this passkey does not belong to an account here. If you removed it from your account, remove it from your device, too")
 
-// FinishLogin checks what the authenticator answered to a challenge.
+// FinishLogin verifies the authenticator's answer to a challenge.
 func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, from string) (*Login, error) {
 	if p.why != nil {
 		return nil, p.why
@@ -167,7 +166,7 @@ func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, 
 	return l, p.accounts.opened(ctx, l)
 }
 
-// useCount has the cluster remember the signature counter, and refuses one that went back.
+// useCount replicates the signature counter, and refuses one that has decreased.
 func (p *Passkeys) useCount(ctx context.Context, account cluster.Account, id []byte, count uint32) error {
 	for _, k := range account.Passkeys {
 		if string(k.ID) != string(id) {
@@ -187,7 +186,7 @@ func (p *Passkeys) useCount(ctx context.Context, account cluster.Account, id []b
 	return err
 }
 
-// detailOf is what the library says of an error, for the log.
+// detailOf returns the library's details of an error, for the log.
 func detailOf(err error) string {
 	if p, ok := errors.AsType[*protocol.Error](err); ok {
 		return p.Details + " " + p.DevInfo
@@ -195,8 +194,7 @@ func detailOf(err error) string {
 	return err.Error()
 }
 
-// BeginRegister makes a challenge for a new passkey of the account that is logged in. It needs the
-// password: a passkey stays when the session is over.
+// BeginRegister creates a challenge for a new passkey of the actor. It requires the password, because a passkey outlives the session.
 func (p *Passkeys) BeginRegister(ctx context.Context, actor cluster.Actor, password, name string) (*Ceremony, error) {
 	if p.why != nil {
 		return nil, p.why
@@ -217,7 +215,7 @@ func (p *Passkeys) BeginRegister(ctx context.Context, actor cluster.Actor, passw
 	return &Ceremony{Options: string(b), session: *session, account: account.Name, name: name}, err
 }
 
-// FinishRegister adds the passkey that the authenticator made to the account that is logged in.
+// FinishRegister adds the new passkey to the actor's account.
 func (p *Passkeys) FinishRegister(ctx context.Context, actor cluster.Actor, c *Ceremony, answer []byte) error {
 	if p.why != nil {
 		return p.why

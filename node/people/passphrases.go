@@ -13,11 +13,10 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// ErrSealedUnder says that a passphrase is not the one that something is sealed under.
+// ErrSealedUnder reports a wrong passphrase.
 var ErrSealedUnder = errors.New("it is sealed under another passphrase")
 
-// Guess lets somebody try a secret called name. Tries at the same moment come one after the other. Each wrong one makes the next
-// wait longer, as with passwords, and a right one ends the count.
+// Guess runs one attempt at the secret called name. Attempts are serialized and throttled like passwords; success resets the count.
 func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong bool, err error)) error {
 	leave, err := a.turns.take(ctx, name)
 	if err != nil {
@@ -38,7 +37,7 @@ func (a *Accounts) Guess(ctx context.Context, name string, try func() (wrong boo
 	return err
 }
 
-// SealUnder seals something under a passphrase: argon2id with the parameters of passwords, and AES-256-GCM bound to name.
+// SealUnder encrypts plain under a passphrase: argon2id with the parameters of passwords, and AES-256-GCM bound to name.
 func (a *Accounts) SealUnder(ctx context.Context, passphrase, plain, name []byte) (string, error) {
 	salt := make([]byte, hashSalt)
 	rand.Read(salt)
@@ -64,7 +63,7 @@ func keyAEAD(key []byte) (cipher.AEAD, error) {
 
 var sealedKey = regexp.MustCompile(`^\$argon2id\$v=19\$m=([0-9]{1,9}),t=([0-9]{1,3}),p=([0-9]{1,3})\$([A-Za-z0-9+/]+)\$([A-Za-z0-9+/]+)$`)
 
-// OpenSealed is the way back from SealUnder; errSealedUnder when it does not open.
+// OpenSealed reverses SealUnder. It returns ErrSealedUnder if the passphrase is wrong.
 func (a *Accounts) OpenSealed(ctx context.Context, sealed string, passphrase, name []byte) ([]byte, error) {
 	parts := sealedKey.FindStringSubmatch(sealed)
 	if parts == nil {

@@ -22,19 +22,20 @@ type Person struct {
 	By         string              `json:"by"`                  // who created it
 	Version    uint64              `json:"version"`             // increases when the full name, the roles or Disabled change
 	LastLogin  time.Time           `json:"last_login,omitzero"` // zero if the audit log has no login
-	Factors    []string            `json:"factors"`             // login methods besides the password: cluster.FactorTOTP, cluster.FactorPasskey or cluster.FactorCertificate
-	LockedOn   []string            `json:"locked_on,omitempty"` // nodes that currently refuse its password, after too many wrong ones
+	// Factors lists the login methods besides the password: cluster.FactorTOTP, cluster.FactorPasskey or cluster.FactorCertificate.
+	Factors  []string `json:"factors"`
+	LockedOn []string `json:"locked_on,omitempty"` // nodes that currently refuse its password, after too many wrong ones
 }
 
-// A PersonChange is what a security officer decides about an account.
+// A PersonChange holds a security officer's changes to an account.
 type PersonChange struct {
 	FullName string
 	Roles    []cluster.RoleGrant
 	Disabled bool
-	Replaces *uint64 // the version of the account that the officer saw; nil: whatever there is
+	Replaces *uint64 // the version of the account that the officer saw; nil for any
 }
 
-// A NewPerson is an account to be made.
+// A NewPerson is an account to be created.
 type NewPerson struct {
 	Name     string              `json:"name"`
 	FullName string              `json:"full_name"`
@@ -74,8 +75,7 @@ func (a *Accounts) Account(name string) (cluster.Account, error) {
 	return account, nil
 }
 
-// Other is Account for somebody who manages the login methods of others. It refuses the actor's own
-// account, because people must enter their password to change that.
+// Other is Account for managing the login methods of others. It refuses the actor's own account, which requires the password.
 func (a *Accounts) Other(actor cluster.Actor, name string) (cluster.Account, error) {
 	account, err := a.Account(name)
 	if err == nil && actor.Kind == cluster.ByAccount && name == actor.Name {
@@ -85,7 +85,8 @@ func (a *Accounts) Other(actor cluster.Actor, name string) (cluster.Account, err
 }
 
 func personOf(a cluster.Account, seen time.Time) Person {
-	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange, Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
+	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange,
+		Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
 	if p.Roles == nil {
 		p.Roles = []cluster.RoleGrant{}
 	}
@@ -98,7 +99,7 @@ func personOf(a cluster.Account, seen time.Time) Person {
 	return p
 }
 
-// lastLogins is when each account was logged in to last, from the audit trail.
+// lastLogins returns the last login of each account, from the audit log.
 func lastLogins(s *cluster.State) map[string]time.Time {
 	seen := map[string]time.Time{}
 	for i := len(s.Audit) - 1; i >= 0 && len(seen) < len(s.Accounts); i-- {
@@ -114,9 +115,8 @@ func lastLogins(s *cluster.State) map[string]time.Time {
 	return seen
 }
 
-// Add makes an account with a temporary password, which is returned and kept nowhere. Whoever logs in with
-// it has to choose another at once. The password counts also when the error says that others have to
-// approve: it is good once they have.
+// Add creates an account with a temporary password, which is returned and not stored, and must be changed at the first login. If the
+// error asks for approval, the password works once it is approved.
 func (a *Accounts) Add(ctx context.Context, actor cluster.Actor, p NewPerson) (password string, err error) {
 	if err := cluster.CheckAccountName(p.Name); err != nil {
 		return "", acts.Refusing(err)
@@ -125,18 +125,19 @@ func (a *Accounts) Add(ctx context.Context, actor cluster.Actor, p NewPerson) (p
 	if err != nil {
 		return "", err
 	}
-	_, err = a.h.Cluster.Apply(ctx, &cluster.PutAccount{Name: p.Name, FullName: strings.TrimSpace(p.FullName), Roles: p.Roles, New: true, Hash: hash, Temporary: true}, actor)
+	_, err = a.h.Cluster.Apply(ctx, &cluster.PutAccount{Name: p.Name, FullName: strings.TrimSpace(p.FullName), Roles: p.Roles,
+		New: true, Hash: hash, Temporary: true}, actor)
 	return password, err
 }
 
-// Change replaces what an account is and may do. Its sessions end when it is disabled. The error is
-// cluster.Changed where somebody else has changed it since the officer saw it.
+// Change updates an account; disabling it ends its sessions. It returns cluster.Changed if the account is no longer at c.Replaces.
 func (a *Accounts) Change(ctx context.Context, actor cluster.Actor, name string, c PersonChange) error {
-	_, err := a.h.Cluster.Apply(ctx, &cluster.PutAccount{Name: name, FullName: strings.TrimSpace(c.FullName), Roles: c.Roles, Disabled: c.Disabled, Replaces: c.Replaces}, actor)
+	_, err := a.h.Cluster.Apply(ctx, &cluster.PutAccount{Name: name, FullName: strings.TrimSpace(c.FullName), Roles: c.Roles,
+		Disabled: c.Disabled, Replaces: c.Replaces}, actor)
 	return err
 }
 
-// Disable disables or enables an account and leaves the rest of it.
+// Disable disables or enables an account.
 func (a *Accounts) Disable(ctx context.Context, actor cluster.Actor, name string, disabled bool) error {
 	p, err := a.Person(name)
 	if err != nil {
@@ -161,7 +162,7 @@ func (a *Accounts) ResetPassword(ctx context.Context, actor cluster.Actor, name 
 	return password, err
 }
 
-// Remove forgets an account. Its name stays in the audit trail.
+// Remove deletes an account. Its name stays in the audit log.
 func (a *Accounts) Remove(ctx context.Context, actor cluster.Actor, name string) error {
 	_, err := a.h.Cluster.Apply(ctx, &cluster.RemoveAccount{Name: name}, actor)
 	return err

@@ -18,7 +18,7 @@ type Session struct {
 	ID      string    `json:"id"`
 	Node    string    `json:"node"`
 	Account string    `json:"account"`
-	Method  string    `json:"method"`  // how the person logged in, for people
+	Method  string    `json:"method"`  // how the person logged in
 	Address string    `json:"address"` // the network address of the browser
 	Browser string    `json:"browser"` // the browser family, as the browser reports it
 	Began   time.Time `json:"began"`
@@ -35,12 +35,12 @@ type SessionKeeper interface {
 
 const (
 	SessionsPath = "/node/v1/sessions"
-	// sessionsTime is how long a page waits for what other nodes say of their sessions.
+	// sessionsTime bounds the wait for other nodes to list their sessions.
 	sessionsTime = 3 * time.Second
 )
 
-// What nodes ask each other about sessions. End is the id of one to end; empty, they are listed. A node
-// vouches for the person who asks, as it does for all that people do on it.
+// A sessionsQuestion asks a peer to list an account's sessions or, if End is set, to end one. The sending node vouches for the user,
+// as it does for all actions on it.
 type sessionsQuestion struct {
 	Account string `json:"account"`
 	End     string `json:"end,omitempty"`
@@ -64,7 +64,6 @@ func (a *Accounts) ServeSessions(w http.ResponseWriter, r *http.Request) {
 	acts.Respond(w, http.StatusOK, sessionsHere(a.around.Sessions(), q))
 }
 
-// sessionsHere answers for this node.
 func sessionsHere(k SessionKeeper, q sessionsQuestion) sessionsAnswer {
 	switch {
 	case k == nil:
@@ -83,8 +82,7 @@ func (a *Accounts) ask(ctx context.Context, node string, q sessionsQuestion) (an
 	return answer, err
 }
 
-// Sessions lists the sessions of an account on all nodes, the newest first. silent are the nodes that did
-// not say theirs.
+// Sessions lists the sessions of an account on all nodes, the newest first, and the nodes that did not answer.
 func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, sessionsTime)
 	defer cancel()
@@ -106,7 +104,7 @@ func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session
 				return
 			}
 			for _, s := range answer.Sessions {
-				if s.Node == node && s.Account == account { // a node speaks for itself
+				if s.Node == node && s.Account == account { // a node may report only its own
 					list = append(list, s)
 				}
 			}
@@ -118,8 +116,7 @@ func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session
 	return list, silent
 }
 
-// EndSession ends one session of an account, on any node: one's own, or, by whoever manages accounts,
-// another's.
+// EndSession ends a session on any node: the actor's own or, with the right to manage accounts, another's.
 func (a *Accounts) EndSession(ctx context.Context, actor cluster.Actor, account, node, id string) error {
 	permission := cluster.MayManageAccounts
 	if actor.Kind == cluster.ByAccount && actor.Name == account {
@@ -144,8 +141,7 @@ func (a *Accounts) EndSession(ctx context.Context, actor cluster.Actor, account,
 	})
 }
 
-// EndAllSessions ends the sessions of an account on all nodes, also on those that are away, once they are
-// back.
+// EndAllSessions ends the sessions of an account on all nodes, including offline ones when they return.
 func (a *Accounts) EndAllSessions(ctx context.Context, actor cluster.Actor, account string) error {
 	_, err := a.h.Cluster.Apply(ctx, &cluster.EndSessions{Name: account}, actor)
 	return err

@@ -2,7 +2,6 @@ package people
 
 import (
 	"context"
-	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
 	"encoding/base32"
@@ -20,8 +19,7 @@ import (
 	"github.com/pquerna/otp/totp"
 )
 
-// One-time passwords (TOTP, RFC 6238) with what authenticator programs take without asking: SHA-1, six
-// digits, thirty seconds. A code from one step before or after counts, for clocks that differ.
+// TOTP (RFC 6238) with the defaults of authenticator apps: SHA-1, six digits, thirty seconds. The adjacent steps allow for clock skew.
 const (
 	totpSecret = 20 // bytes: as long as the hash (RFC 4226, section 4, R6)
 	totpPeriod = 30 // seconds
@@ -29,22 +27,17 @@ const (
 	totpSkew   = 1 // steps
 )
 
-// The shared secret is in the replicated state, because people log in on every node; so it is sealed, by a
-// key that argon2id makes from the password with a salt of its own. A node can open it only while somebody
-// logs in there, and a copy of the state is as good as the password is long.
+// The TOTP secret is replicated, because users log in on every node. It is therefore encrypted with a key that argon2id derives from
+// the password and a separate salt. A node can decrypt it only during a login, and a copy of the state is only as safe as the
+// password is strong.
 
-// sealer makes the cipher that the password of an account stands for.
 func (a *Accounts) sealer(ctx context.Context, password string, salt []byte) (cipher.AEAD, error) {
 	key, err := a.argon2(ctx, password, salt, a.cost, 32)
 	if err != nil {
 		return nil, err
 	}
 	defer clear(key)
-	block, err := aes.NewCipher(key)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.NewGCMWithRandomNonce(block)
+	return keyAEAD(key)
 }
 
 // sealLabel binds a sealed secret to its account.
@@ -103,8 +96,7 @@ func findStep(secret []byte, code string, now time.Time) (step uint64, ok bool) 
 	return step, ok
 }
 
-// useStep makes sure that no one-time password is taken twice: by the replicated state where there is a
-// quorum, and by this node's memory in any case.
+// useStep prevents the reuse of a one-time password: in this node's memory, and in the replicated state if there is a quorum.
 func (a *Accounts) useStep(ctx context.Context, account string, step uint64) error {
 	a.mu.Lock()
 	seen := a.used[account]
@@ -128,8 +120,7 @@ func (a *Accounts) useStep(ctx context.Context, account string, step uint64) err
 	return err
 }
 
-// An Enrolment is a generator of one-time passwords that is not in use yet: its owner has to prove first
-// that it makes the right ones.
+// An Enrolment is a TOTP secret that becomes active once its owner has entered a correct code.
 type Enrolment struct {
 	URI    string   // otpauth://, for authenticator programs
 	Secret string   // the same as text, in groups of four
@@ -141,7 +132,7 @@ type Enrolment struct {
 	until         time.Time
 }
 
-// BeginTOTP makes a generator for the account that is logged in. It needs the password, to seal the secret.
+// BeginTOTP creates a TOTP secret for the actor. It needs the password to encrypt the secret.
 func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password string) (*Enrolment, error) {
 	account, err := a.confirm(ctx, actor, password)
 	if err != nil {
@@ -165,7 +156,7 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor cluster.Actor, password 
 	return e, err
 }
 
-// FinishTOTP puts a generator into use after its first right code.
+// FinishTOTP activates an Enrolment if code is correct.
 func (a *Accounts) FinishTOTP(ctx context.Context, actor cluster.Actor, e *Enrolment, code string) error {
 	if e == nil || e.account != actor.Name || time.Now().After(e.until) || a.h.State().Accounts[actor.Name].Hash != e.hash {
 		return acts.Refuse("setting up one-time passwords took too long: start again")
@@ -181,13 +172,13 @@ func (a *Accounts) FinishTOTP(ctx context.Context, actor cluster.Actor, e *Enrol
 	return err
 }
 
-// RemoveFactor takes a factor from an account: one's own, or, by whoever manages accounts, another's.
+// RemoveFactor removes a factor from the actor's account or, with the right to manage accounts, from another.
 func (a *Accounts) RemoveFactor(ctx context.Context, actor cluster.Actor, account, factor, id string) error {
 	_, err := a.h.Cluster.Apply(ctx, &cluster.RemoveFactor{Name: account, Factor: factor, ID: id}, actor)
 	return err
 }
 
-// matrix draws a text as a QR code.
+// matrix encodes a text as a QR code.
 func matrix(text string) ([][]bool, error) {
 	code, err := qr.Encode(text, qr.M, qr.Auto)
 	if err != nil {
@@ -204,7 +195,7 @@ func matrix(text string) ([][]bool, error) {
 	return rows, nil
 }
 
-// grouped puts a space after each four characters, for people who type them.
+// grouped inserts a space after every four characters.
 func grouped(s string) string {
 	var b strings.Builder
 	for i, r := range s {

@@ -5,20 +5,19 @@ import (
 	"sync"
 )
 
-// Turns let tries at one name go one after the other. Each is counted before the next is looked at, so many at the same
-// moment are no more tries than many in a row.
+// turns serializes the attempts on one name. Each is counted before the next is checked, so concurrency gains an attacker nothing.
 type turns struct {
 	mu    sync.Mutex
 	lines map[string]*waiters
 }
 
-// Waiters are those who try a name, one of them in turn.
+// waiters is the lock of one name.
 type waiters struct {
-	turn chan struct{} // holds a value while it is somebody's
-	in   int           // people
+	turn chan struct{} // holds a value while the lock is taken
+	in   int           // holders and waiters
 }
 
-// take waits for its turn. The caller leaves once its try is counted.
+// take waits for the lock of name. The caller must call leave after counting its attempt.
 func (t *turns) take(ctx context.Context, name string) (leave func(), err error) {
 	t.mu.Lock()
 	l := t.lines[name]

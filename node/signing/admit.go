@@ -13,8 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// A Credential is how a program proves which one it is: by its access token, or by a client certificate (DER) whose key it has proved to have
-// in the handshake of TLS.
+// A Credential identifies a program: an access token, or a client certificate (DER) whose key the TLS handshake has proved.
 type Credential struct {
 	Token       string `json:"token,omitempty"`
 	Certificate []byte `json:"certificate,omitempty"`
@@ -35,8 +34,8 @@ func tokenHash(token string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// admit finds the HTTPS client with a credential, if it may send requests now. What it may do is decided later. It never finds a
-// PKCS#11 client, which would not need its PIN here.
+// admit authenticates an HTTPS client and applies its rate limit; authorization comes later. It never returns a PKCS#11 client,
+// which would bypass its PIN here.
 func (s *Signing) admit(c Credential) (cluster.SigningClient, error) {
 	if err := s.h.Member(); err != nil {
 		return cluster.SigningClient{}, fail(503, "not_member", "%s", err)
@@ -82,7 +81,8 @@ func (k *known) validAt(der []byte, now time.Time, node string) (err error) {
 		k.certificate.Store(cert)
 	}
 	if now.Before(cert.NotBefore) || !now.Before(cert.NotAfter) {
-		return fail(401, "expired", "the client certificate is valid from %s to %s, and it is %s on %s", minute(cert.NotBefore), minute(cert.NotAfter), minute(now), node)
+		return fail(401, "expired", "the client certificate is valid from %s to %s, and it is %s on %s",
+			minute(cert.NotBefore), minute(cert.NotAfter), minute(now), node)
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func (k *known) query(now time.Time) error {
 
 func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
-// Handle adds the operations on PKCS#11 clients themselves.
+// Handle registers the operations of the client protocol that this package implements.
 func (s *Signing) Handle(m *p11client.Mux) {
 	p11client.OpEnroll.Handle(m, s.enroll)
 	p11client.OpRenew.Handle(m, s.renew)
@@ -113,7 +113,7 @@ func (s *Signing) Handle(m *p11client.Mux) {
 	s.handleUse(m)
 }
 
-// caller finds the PKCS#11 client with a caller's certificate, if it may send requests now. The result is never nil.
+// caller authenticates a PKCS#11 client by its certificate. The result is never nil.
 func (s *Signing) caller(c p11client.Caller, now time.Time) (*known, error) {
 	if err := s.h.Member(); err != nil {
 		return new(known), fail(503, "not_member", "%s", err)
@@ -127,12 +127,13 @@ func (s *Signing) caller(c p11client.Caller, now time.Time) (*known, error) {
 		return k, err
 	}
 	if cert, _ := k.Machine.With(hash); !now.Before(cert.Until) {
-		return k, fail(401, "expired", "the certificate of the client %s expired on %s (it is %s on %s): enroll again with a new code", k.Name, minute(cert.Until), minute(now), s.h.Name())
+		return k, fail(401, "expired", "the certificate of the client %s expired on %s (it is %s on %s): enroll again with a new code",
+			k.Name, minute(cert.Until), minute(now), s.h.Name())
 	}
 	return k, nil
 }
 
-// loggedIn is caller for what needs the PIN. Wrong PINs do not count against the client's limits.
+// loggedIn is caller for operations that need the PIN. Wrong PINs do not count against the client's limits.
 func (s *Signing) loggedIn(c p11client.Caller, now time.Time) (*known, error) {
 	k, err := s.caller(c, now)
 	if err != nil || k.hasPIN(c.Proof) {
@@ -156,8 +157,7 @@ func (s *Signing) login(_ context.Context, c p11client.Caller, _ p11client.None)
 	return p11client.None{}, s.refusal(k.Name, err)
 }
 
-// Identify returns the PKCS#11 client with a caller's certificate, for what needs no PIN. It does not count against the client's
-// requests per minute.
+// Identify authenticates a PKCS#11 client for operations that need no PIN. They do not count against its requests per minute.
 func (s *Signing) Identify(c p11client.Caller) (cluster.SigningClient, error) {
 	now := s.h.Now()
 	k, err := s.caller(c, now)

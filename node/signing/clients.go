@@ -31,7 +31,7 @@ type NewClient struct {
 	Rights []string `json:"rights,omitempty"` // "sign" by default, or "decrypt"; with PKCS11 also "create", "create-single", "certificates", "rename" and "delete"
 }
 
-// DefaultPerMinute is how many requests a program may send where nobody says otherwise.
+// DefaultPerMinute is the default rate limit of an HTTPS client.
 const DefaultPerMinute = 600
 
 // DefaultPKCS11PerMinute is the same for a PKCS#11 client. A TLS server signs once for each handshake.
@@ -47,7 +47,7 @@ type Added struct {
 	EnrollmentCode string `json:"enrollment_code,omitempty"` // with which the machine of a PKCS#11 client enrolls; shown only once
 }
 
-// Add registers a program. Where others have to approve that, the error says so, and what is returned can be used from then on.
+// Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
 func (s *Signing) Add(ctx context.Context, actor cluster.Actor, n NewClient) (Added, error) {
 	until, err := s.end(cmp.Or(n.Days, defaultDays))
 	if err == nil {
@@ -111,7 +111,7 @@ func (s *Signing) certify(c *cluster.SigningClient, file []byte) error {
 	return nil
 }
 
-// inOrder returns rights as the cluster keeps them. Signing alone is no list, which nodes of earlier releases accept.
+// inOrder normalizes rights for the cluster. The right to sign alone becomes nil, which nodes of earlier releases accept.
 func inOrder(rights []string) []string {
 	rights = slices.Clone(rights)
 	if slices.Contains(rights, cluster.RightSingleCopies) {
@@ -125,7 +125,7 @@ func inOrder(rights []string) []string {
 	return rights
 }
 
-// end returns when a client ends that is valid for some days from now.
+// end returns the expiry of a client that is valid for days from now.
 func (s *Signing) end(days int) (time.Time, error) {
 	if days < 1 || days > mostDays {
 		return time.Time{}, cluster.About("days", &cluster.Error{Code: cluster.Invalid, Message: fmt.Sprintf("a signing client is valid for 1 to %d days", mostDays)})
@@ -154,7 +154,7 @@ func (s *Signing) purposes(slot string, names []string) (uses []string) {
 	return uses
 }
 
-// A ClientChange is what changes about a signing client. What it leaves out stays as it is.
+// A ClientChange holds changes to a signing client. Omitted fields stay as they are.
 type ClientChange struct {
 	Slot      string    `json:"slot,omitzero"`       // the label of the slot with its keys
 	Keys      *[]string `json:"keys,omitzero"`       // labels, IDs or fingerprints of the keys that it may use; an empty list allows all
@@ -204,7 +204,7 @@ func (s *Signing) Change(ctx context.Context, actor cluster.Actor, name string, 
 	return aboutClient(err)
 }
 
-// aboutClient says which field of a client the cluster refused.
+// aboutClient attributes a refusal of the cluster to a field of the client.
 func aboutClient(err error) error {
 	if e, ok := errors.AsType[*cluster.Error](err); ok {
 		switch e.Reason {
@@ -224,13 +224,13 @@ func aboutClient(err error) error {
 // mostDays is within the years that the cluster allows.
 const mostDays = 5 * 365
 
-// shown leaves out what only the node needs.
+// shown removes the fields that only the node needs.
 func shown(c cluster.SigningClient) cluster.SigningClient {
 	c.Token, c.Issuer, c.Code.Hash, c.Machine.PIN = "", nil, "", ""
 	return c
 }
 
-// Revoke ends what a program may sign, on all nodes.
+// Revoke revokes a signing client on all nodes.
 func (s *Signing) Revoke(ctx context.Context, actor cluster.Actor, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
@@ -239,7 +239,7 @@ func (s *Signing) Revoke(ctx context.Context, actor cluster.Actor, name string) 
 	return err
 }
 
-// Resume lets a program sign again that a restore has suspended.
+// Resume reactivates a signing client that a restore has suspended.
 func (s *Signing) Resume(ctx context.Context, actor cluster.Actor, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
@@ -267,7 +267,7 @@ func (s *Signing) Clients() []cluster.SigningClient {
 	return all
 }
 
-// Issuers are the names of those who have issued the certificates of HTTPS clients, in DER: a TLS server has to ask for these.
+// Issuers returns the issuer names (DER) of the HTTPS clients' certificates, which the TLS server must request.
 func (s *Signing) Issuers() [][]byte {
 	var issuers [][]byte
 	for _, c := range s.h.State().SigningClients {

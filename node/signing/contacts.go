@@ -14,13 +14,13 @@ import (
 const (
 	useEvery     = time.Minute      // while a client uses keys
 	wrongEvery   = 15 * time.Minute // each report of wrong PINs is an audit entry
-	contactEvery = 10 * time.Minute // while it only asks
+	contactEvery = 10 * time.Minute // while it only sends queries
 
-	// recently is how old the last contact of a running agent can be.
+	// recently is the maximum age of a running agent's last reported contact.
 	recently = 2 * contactEvery
 )
 
-// A contact is what a node has not reported of a client.
+// A contact holds a client's activity that this node has not reported yet.
 type contact struct {
 	mu   sync.Mutex
 	news cluster.Contact
@@ -34,7 +34,7 @@ func (c *contact) add(news cluster.Contact) {
 	c.news = c.news.Add(news)
 }
 
-// due takes what is to be reported now. With all, it does not matter when the last report was.
+// due removes and returns the activity to report now. With all, it ignores the intervals.
 func (c *contact) due(now time.Time, all bool) (report cluster.Contact, due bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,7 +58,7 @@ func (c *contact) due(now time.Time, all bool) (report cluster.Contact, due bool
 	return report, true
 }
 
-// back takes a report again that could not be sent.
+// back restores a report that could not be sent.
 func (c *contact) back(report cluster.Contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,7 +68,7 @@ func (c *contact) back(report cluster.Contact) {
 	}
 }
 
-// stamp is a time as the state keeps it.
+// stamp rounds a time as the replicated state stores it.
 func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 func (s *Signing) reportContacts(ctx context.Context, all bool) {

@@ -13,11 +13,11 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// What was signed or decrypted is in the audit log in summary: one entry for each program, key, node and hour.
+// The audit log summarizes signatures and decryptions: one entry for each program, key, node and hour.
 
 const (
 	reportEvery = time.Hour
-	reportLook  = 5 * time.Second // so that people who try a new program see it soon
+	reportLook  = 5 * time.Second // so that the first use of a new client shows soon
 )
 
 type counts struct {
@@ -26,13 +26,13 @@ type counts struct {
 	refusal map[Refused]int
 }
 
-// counted is what has a tally of its own.
+// counted identifies a tally.
 type counted struct {
 	client    string
 	decrypted bool // and not signed
 }
 
-// A tally is what was signed for a program.
+// A tally counts the operations of one client.
 type tally struct {
 	total    int // since the daemon started
 	reported time.Time
@@ -40,7 +40,7 @@ type tally struct {
 	keys     map[string]cluster.SignedKey
 }
 
-// Refused is a kind of refusals. Client is empty where nobody knows who asked.
+// Refused identifies a counter of refusals. Client is empty if the caller is unknown.
 type Refused struct{ Client, Code string }
 
 func (c *counts) used(what counted, key cluster.Held, now time.Time) {
@@ -58,7 +58,8 @@ func (c *counts) used(what counted, key cluster.Held, now time.Time) {
 	if t.keys == nil {
 		t.since, t.keys = now, map[string]cluster.SignedKey{}
 	}
-	t.keys[key.Fingerprint] = cluster.SignedKey{Key: key.Fingerprint, Label: acts.Clip(cmp.Or(key.Label, "without a label"), 200), Count: t.keys[key.Fingerprint].Count + 1}
+	t.keys[key.Fingerprint] = cluster.SignedKey{Key: key.Fingerprint, Label: acts.Clip(cmp.Or(key.Label, "without a label"), 200),
+		Count: t.keys[key.Fingerprint].Count + 1}
 }
 
 func (c *counts) refused(client, code string) {
@@ -70,7 +71,7 @@ func (c *counts) refused(client, code string) {
 	c.refusal[Refused{client, code}]++
 }
 
-// Counts are how many signatures this node has created since it started, by program, and how many requests it has refused.
+// Counts returns the numbers of signatures, by client, and of refusals since this node started.
 func (s *Signing) Counts() (signed map[string]int, refused map[Refused]int) {
 	s.counts.mu.Lock()
 	defer s.counts.mu.Unlock()
@@ -83,7 +84,7 @@ func (s *Signing) Counts() (signed map[string]int, refused map[Refused]int) {
 	return signed, maps.Clone(s.counts.refusal)
 }
 
-// due takes what is to be reported of a program now. With all, it need not be an hour since the last time.
+// due removes and returns the reports to send now. With all, it ignores reportEvery.
 func (c *counts) due(now time.Time, all bool) (reports []*cluster.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -110,7 +111,7 @@ func summary(keys map[string]cluster.SignedKey) []cluster.SignedKey {
 	return append(list[:cluster.MaxSignedKeys-1], rest)
 }
 
-// back takes a report again that could not be sent.
+// back restores a report that could not be sent.
 func (c *counts) back(r *cluster.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,7 +126,7 @@ func (c *counts) back(r *cluster.ReportSigned) {
 	t.since, t.reported = r.Since, time.Time{}
 }
 
-// Report tells the cluster what was signed, once an hour.
+// Report periodically reports use and contacts to the cluster, until ctx is done.
 func (s *Signing) Report(ctx context.Context) {
 	tick := time.NewTicker(reportLook)
 	defer tick.Stop()
@@ -139,7 +140,7 @@ func (s *Signing) Report(ctx context.Context) {
 	}
 }
 
-// ReportLast tells the cluster what it does not know yet, before the daemon ends.
+// ReportLast sends all pending reports before the daemon exits.
 func (s *Signing) ReportLast() {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()

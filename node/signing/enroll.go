@@ -31,8 +31,7 @@ func (s *Signing) newCode() (text, hash string, err error) {
 	return code.Text(), tokenHash(string(code.Secret[:])), nil
 }
 
-// NewCode gives a PKCS#11 client a new enrollment code. Where others have to approve that, the error says so, and the code works from
-// then on.
+// NewCode gives a PKCS#11 client a new enrollment code. If that needs approval, the error says so, and the code works once approved.
 func (s *Signing) NewCode(ctx context.Context, actor cluster.Actor, name string) (Added, error) {
 	c, err := s.Client(name)
 	if err != nil {
@@ -46,7 +45,7 @@ func (s *Signing) NewCode(ctx context.Context, actor cluster.Actor, name string)
 	return Added{SigningClient: s.current(c, err), EnrollmentCode: text}, err
 }
 
-// withCode finds the client with an enrollment code, which may have ended.
+// withCode finds the client with an enrollment code, which may have expired.
 func (s *Signing) withCode(secret []byte, now time.Time) *known {
 	hash := []byte(tokenHash(string(secret)))
 	for _, k := range s.roster.of(s.h.State(), now).byName {
@@ -96,7 +95,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 // minProof is the length of a p11client.Proof.
 const minProof = 32
 
-// plain makes a text from another machine fit for the audit log.
+// plain sanitizes a text from another machine for the audit log.
 func plain(text string, most int) string {
 	return cmp.Or(strings.TrimSpace(acts.Clip(acts.Line(text), most-len("..."))), "unknown")
 }

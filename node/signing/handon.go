@@ -16,9 +16,9 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A node whose slot is closed hands a request on, with the credential: the other node decides who that is, and what they may.
+// A node whose slot is closed forwards a request with its credential. The other node authenticates and authorizes it again.
 
-// Path is where other nodes ask.
+// Path is the route for forwarded requests.
 const Path = "/node/v1/sign"
 
 type question struct {
@@ -50,7 +50,7 @@ func (a answer) err() error {
 	return a.Error
 }
 
-// said is an error as a program gets it.
+// said converts an error for the client.
 func said(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
@@ -75,7 +75,7 @@ type notHere struct{ error }
 
 func (n notHere) Unwrap() error { return n.error }
 
-// answer is the reason as nodes tell it to each other. 501 means that the HSM refuses the mechanism, which another HSM may have.
+// answer converts the error for a peer. 501 means that the HSM refuses the mechanism, which another HSM may support.
 func (n notHere) answer() *Error {
 	if errors.Is(n, hsm.Unsupported) {
 		return fail(http.StatusNotImplemented, "invalid", "%s", n)
@@ -83,10 +83,10 @@ func (n notHere) answer() *Error {
 	return fail(http.StatusServiceUnavailable, "slot_closed", "%s", n)
 }
 
-// handOn asks other nodes that have a key in an open slot, until one answers.
+// handOn forwards a request to the nodes that have the key in an open slot, until one answers.
 func (s *Signing) handOn(ctx context.Context, slot, key string, q question, why *Error) (answer, error) {
 	problems := map[string]string{s.h.Name(): why.Message}
-	var refusal error // with which a program does not ask again
+	var refusal error // a permanent error, which the client does not retry
 	note := func(node string, e *Error) {
 		if e.Status == http.StatusNotImplemented {
 			refusal = invalid("the HSM of %s cannot %s in this way with this key: %s", node, q.right(), e.Message)
@@ -111,10 +111,10 @@ func (s *Signing) handOn(ctx context.Context, slot, key string, q question, why 
 	return answer{}, s.unusable(slot, key, problems)
 }
 
-// holders are the other nodes that answer and have a key in an open slot, in random order, so that one alone does not sign for all.
+// holders returns the other reachable nodes that have a key in an open slot, in random order to spread the load.
 func (s *Signing) holders(slot, key string) (nodes []string) {
 	state := s.h.State()
-	for node, seat := range state.Slots[slot].Seats { // Go begins anywhere
+	for node, seat := range state.Slots[slot].Seats { // map order is random
 		if _, has := state.Keys[slot][node].Keys[key]; has && node != s.h.Name() && seat.State == cluster.Active && s.peers.Answers(node) {
 			nodes = append(nodes, node)
 		}
@@ -122,7 +122,7 @@ func (s *Signing) holders(slot, key string) (nodes []string) {
 	return nodes
 }
 
-// unusable says why no node can use a key now. problems are what nodes have said.
+// unusable explains why no node can use a key now. problems holds each node's error.
 func (s *Signing) unusable(slot, key string, problems map[string]string) error {
 	state := s.h.State()
 	var closed, offline, other []string

@@ -68,7 +68,7 @@ func (s *Signing) mayBeMaster(slot string, token *hsm.Token) bool {
 	return token.Profile().NoUsages && s.h.State().Slots[slot].Partition.Allows(cluster.UseEscrow)
 }
 
-// hidesPlaintexts reports whether something may be encrypted for a key that the client may not decrypt.
+// hidesPlaintexts reports whether data may be encrypted for this key that the client must not decrypt.
 func (s *Signing) hidesPlaintexts(c cluster.SigningClient, token *hsm.Token, objects []*key) bool {
 	has := func(u hsm.Usage) bool {
 		return slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&u != 0 })
@@ -116,7 +116,7 @@ var errMissing = &hsm.Error{Code: hsm.NoKey, Detail: "its token does not have th
 // closed is the reason why a slot has no token that can be used.
 type closed struct{ error }
 
-// use gives f the objects of a key on this node's token. After a restart of the HSM's module they have to be found again.
+// use calls f with the objects of a key on this node's token. It lists them again once if they are stale, as after a module restart.
 func (s *Signing) use(ctx context.Context, c cluster.SigningClient, t target, f func(*hsm.Token, []*key) error) error {
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
@@ -147,7 +147,7 @@ func (s *Signing) failure(c cluster.SigningClient, t target, err error) error {
 	if _, refusal := errors.AsType[*Error](err); err == nil || refusal {
 		return err
 	}
-	if !errors.Is(err, hsm.Unsupported) { // programs try what an HSM can do
+	if !errors.Is(err, hsm.Unsupported) { // programs probe what an HSM supports
 		s.h.Log.Warn("a key could not be used for a program", "client", c.Name, "slot", c.Slot, "key", t.Fingerprint, "error", err)
 	}
 	return notHere{err}

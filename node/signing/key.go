@@ -27,8 +27,9 @@ type key struct {
 
 func newKey(k *hsm.Key) *key { return &key{Key: k} }
 
-// paddingHashes are those of RSA-PSS and RSA-OAEP.
-var paddingHashes = map[string]crypto.Hash{"sha1": crypto.SHA1, "sha224": crypto.SHA224, "sha256": crypto.SHA256, "sha384": crypto.SHA384, "sha512": crypto.SHA512}
+// paddingHashes are the hashes allowed with RSA-PSS and RSA-OAEP.
+var paddingHashes = map[string]crypto.Hash{"sha1": crypto.SHA1, "sha224": crypto.SHA224, "sha256": crypto.SHA256,
+	"sha384": crypto.SHA384, "sha512": crypto.SHA512}
 
 var paddingHashList = slices.Collect(maps.Values(paddingHashes))
 
@@ -36,8 +37,8 @@ const (
 	leastRSABits = 1024 // that crypto/rsa verifies
 	pkcs1Padding = 11   // bytes, at least
 
-	// mostDigestInfo is the size of that for SHA-512. A client that can have much longer data signed can compute any private RSA operation from
-	// a few signatures, and so decrypt.
+	// mostDigestInfo is the size of a DigestInfo for SHA-512. A client that can have much longer data signed can compute any private RSA
+	// operation from a few signatures, and so decrypt.
 	mostDigestInfo = 83
 )
 
@@ -129,7 +130,7 @@ func (k *key) signs(r p11client.Sign) error {
 	return k.allows(r.Scheme)
 }
 
-// mostSalt is from RFC 8017, section 9.1.1.
+// mostSalt returns the longest salt that RFC 8017, section 9.1.1, allows.
 func (k *key) mostSalt(hash crypto.Hash) int { return (k.public.Bits+6)/8 - hash.Size() - 2 }
 
 // fitsAlgorithm reports whether a request fits the only algorithm of a key, if it is limited to one.
@@ -151,7 +152,7 @@ func (k *key) fitsAlgorithm(r p11client.Sign) bool {
 	return len(r.Data) == only.Hash.Size()
 }
 
-// input returns what the HSM signs. Some take no digest that is longer than an EC key, of which only the beginning counts.
+// input returns the data for the HSM. It truncates an ECDSA digest to the key size: the rest is ignored, and some HSMs refuse it.
 func (k *key) input(r p11client.Sign) []byte {
 	if r.Scheme == p11client.ECDSA {
 		return r.Data[:min(len(r.Data), k.curveSize())]
@@ -164,8 +165,8 @@ func (k *key) curveSize() int { return len(k.public.Point()) / 2 }
 
 var errWrong = errors.New("the HSM returned a signature that is not valid")
 
-// verified returns a signature if it is valid. A program must never get one by another key, which an HSM may have put in the place of one
-// that was deleted just now, nor one that a fault has spoiled, since that can give an RSA key away.
+// verified returns a signature only if it is valid. A program must never get one from another key, which may have replaced a key
+// that was just deleted, nor a faulty one, which can reveal an RSA key.
 func (k *key) verified(r p11client.Sign, signature []byte) ([]byte, error) {
 	var valid bool
 	switch r.Scheme {

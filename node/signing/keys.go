@@ -14,18 +14,18 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// names finds the private keys of slots by label, ID and fingerprint, whichever nodes have them. It asks no HSM, so nodes decide alike.
+// names indexes the private keys of slots by label, ID and fingerprint. It uses only the replicated state, so all nodes agree.
 type names struct {
 	mu    sync.Mutex
 	slots map[string]named
 }
 
 type named struct {
-	from map[string]cluster.Inventory // states share what did not change, so this is the same map for as long as nothing has
+	from map[string]cluster.Inventory // states share unchanged maps, so the same map means the same keys
 	keys map[string][]cluster.Held
 }
 
-const mostSlots = 1000 // that are remembered: more than there can be
+const mostSlots = 1000 // bounds the caches; more than can exist
 
 func (n *names) find(s *cluster.State, slot, name string) []cluster.Held { return n.of(s, slot)[name] }
 
@@ -61,7 +61,7 @@ func (n named) fill() {
 	}
 }
 
-// namesOf are the names by which a key can be asked for, each once.
+// namesOf returns the distinct names by which a client can request a key.
 func namesOf(h cluster.Held) []string {
 	all := []string{h.Fingerprint}
 	for _, name := range []string{h.ID, h.Label} {
@@ -72,7 +72,7 @@ func namesOf(h cluster.Held) []string {
 	return all
 }
 
-// chosen is the key that a program means, if it may use it.
+// chosen resolves the key that a client names, and checks that the client may use it.
 func (s *Signing) chosen(c cluster.SigningClient, slot, name string) (cluster.Held, error) {
 	if slot != "" && slot != c.Slot {
 		return cluster.Held{}, fail(403, "slot_denied", "the signing client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
@@ -91,7 +91,8 @@ func (s *Signing) chosen(c cluster.SigningClient, slot, name string) (cluster.He
 			which = append(which, k.Fingerprint)
 		}
 		slices.Sort(which)
-		return cluster.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send a fingerprint instead (%s)", len(keys), c.Slot, acts.Clipped(name), strings.Join(which, ", "))
+		return cluster.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send a fingerprint instead (%s)",
+			len(keys), c.Slot, acts.Clipped(name), strings.Join(which, ", "))
 	}
 	return keys[0], mayUse(state, c, keys[0], name)
 }
@@ -109,9 +110,10 @@ func mayUse(state *cluster.State, c cluster.SigningClient, key cluster.Held, nam
 	if d, ordered := state.Destruction(c.Slot, key.Fingerprint); ordered && d.DeletedOn == "" { // a token may be unable to destroy it
 		return fail(404, "no_key", "the key %q is being destroyed", acts.Clipped(name))
 	}
-	kind := state.KeyKind(c.Slot, key.Fingerprint) // no client has that of master escrow keys
+	kind := state.KeyKind(c.Slot, key.Fingerprint) // no client may use master escrow keys
 	if !slices.Contains(c.Uses, kind) {
-		return fail(403, "use_denied", "the signing client %s may not use the key %q: its purpose is %q, and the client may use keys for %s", c.Name, cmp.Or(key.Label, acts.Clipped(name)), kind, strings.Join(c.Uses, ", "))
+		return fail(403, "use_denied", "the signing client %s may not use the key %q: its purpose is %q, and the client may use keys for %s",
+			c.Name, cmp.Or(key.Label, acts.Clipped(name)), kind, strings.Join(c.Uses, ", "))
 	}
 	if err := state.Slots[c.Slot].Refuses(cluster.Actor{}, cluster.UsesOfKey(kind)...); err != nil {
 		return fail(403, "use_denied", "%s", err)

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A Request is what a program wants signed.
+// A Request asks for a signature.
 type Request struct {
 	Slot      string `json:"slot,omitempty"`    // optional; if given, it must be the slot of the signing client
 	Key       string `json:"key"`               // the label, ID or fingerprint of the key
@@ -49,7 +49,6 @@ const maxMessage = p11client.MaxMessage
 
 func invalid(format string, args ...any) *Error { return fail(400, "invalid", format, args...) }
 
-// order converts a request to the form in which PKCS#11 clients send it.
 func (r Request) order() (p11client.Sign, error) {
 	var o p11client.Sign
 	if !slices.Contains(mechanisms, r.Mechanism) {
@@ -81,7 +80,8 @@ func (r Request) order() (p11client.Sign, error) {
 		return o, unknownHash(r.Hash, hashes)
 	}
 	if len(o.Data) != hash.Size() {
-		return o, invalid("the digest has %d bytes, and a %s digest has %d: send it as base64 of the bytes, not of hexadecimal digits", len(o.Data), r.Hash, hash.Size())
+		return o, invalid("the digest has %d bytes, and a %s digest has %d: send it as base64 of the bytes, not of hexadecimal digits",
+			len(o.Data), r.Hash, hash.Size())
 	}
 	switch r.Mechanism {
 	case RSAPKCS1:
@@ -96,7 +96,7 @@ func unknownHash(name string, known map[string]crypto.Hash) error {
 	return invalid("the hash %q is not known: use one of %s", acts.Clipped(name), strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 }
 
-// mechanisms returns those with which a key signs.
+// mechanisms returns the mechanisms with which the key signs.
 func (k *key) mechanisms() []string {
 	return slices.DeleteFunc(slices.Clone(mechanisms), func(name string) bool {
 		scheme := schemes[name]
@@ -104,7 +104,7 @@ func (k *key) mechanisms() []string {
 	})
 }
 
-// A DecryptRequest is what a program wants decrypted.
+// A DecryptRequest asks for a decryption.
 type DecryptRequest struct {
 	Slot       string `json:"slot,omitempty"`     // optional; if given, it must be the slot of the signing client
 	Key        string `json:"key"`                // the label, ID or fingerprint of an RSA key
@@ -115,7 +115,6 @@ type DecryptRequest struct {
 	Label      string `json:"label,omitempty"`    // the label of "rsa-oaep" in base64, up to 1 KiB before encoding; none by default
 }
 
-// order converts a request to the form in which PKCS#11 clients send it.
 func (r DecryptRequest) order() (o p11client.Decrypt, err error) {
 	if o.Data, err = base64.StdEncoding.DecodeString(r.Ciphertext); err != nil {
 		return o, invalid("the ciphertext is not base64")

@@ -11,16 +11,16 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// A roster finds clients by their credentials, and has what this node remembers of each. It is asked for each request.
+// A roster finds clients by their credentials, and holds this node's state of each. Every request uses it.
 type roster struct {
 	mu      sync.Mutex // for building the index
 	index   atomic.Pointer[index]
 	strange guesses // wrong enrollment codes
 
-	answered sync.Map // by slot: when its HSM has last answered a probe
+	answered sync.Map // by slot: when its HSM last answered a probe
 }
 
-// An index is valid for one map of clients. States share what did not change, so that is the same map until a client changes.
+// An index is valid for one map of clients. States share unchanged maps, so the map is the same until a client changes.
 type index struct {
 	from   map[string]cluster.SigningClient
 	at     uint64
@@ -34,7 +34,7 @@ type known struct {
 	*visitor
 }
 
-// A visitor lasts for as long as its client keeps its machine.
+// A visitor holds this node's limiters and contacts for a client. It is reset when the client gets another machine.
 type visitor struct {
 	uses    *rate.Limiter // of keys
 	queries *rate.Limiter // everything else, which agents send without being asked
@@ -81,7 +81,7 @@ func (r *roster) of(s *cluster.State, now time.Time) *index {
 	return next
 }
 
-// visitor returns what is remembered of a client, with its current limits.
+// visitor returns the existing state of a client with its limits updated, or a new one.
 func (i *index) visitor(c cluster.SigningClient, now time.Time) *visitor {
 	queries := max(c.PerMinute, leastQueries)
 	if i != nil {
@@ -103,7 +103,7 @@ func setLimit(l *rate.Limiter, n int, now time.Time) {
 	}
 }
 
-// take counts a request, or says how long to wait.
+// take counts a request against l, or returns an error with the time to wait.
 func (k *known) take(l *rate.Limiter, now time.Time) error {
 	r := l.ReserveN(now, 1)
 	wait := r.DelayFrom(now)
@@ -128,7 +128,7 @@ const (
 	guessDelay  = 500 * time.Millisecond
 )
 
-// wrong delays the answer to a wrong secret, if there were too many.
+// wrong delays the answer to a wrong secret once the free guesses are used up.
 func (g *guesses) wrong(now time.Time) {
 	g.once.Do(func() { g.free = rate.NewLimiter(perMinute(freeGuesses), freeGuesses) })
 	if !g.free.AllowN(now, 1) {

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/keyforms"
 )
 
-// shelves are the keys on this node's tokens. To list 5,000 keys takes too long for each signature, and a listing waits while a key is created.
+// shelves caches the keys on this node's tokens: listing 5,000 keys is too slow for each signature, and blocks during key creation.
 type shelves struct {
 	mu    sync.Mutex
 	slots map[string]*shelf
@@ -21,7 +21,7 @@ type shelf struct {
 	listing sync.Mutex            // held while it is
 }
 
-// A stock is one listing of a token. If that is outdated, or the slot has another token now, a request fails and lists again.
+// A stock is one listing of a token. If it is outdated, or the slot has another token now, a request fails and lists again.
 type stock struct {
 	keys func() map[string][]*key // by fingerprint: a token can have several objects of one key
 }
@@ -40,10 +40,10 @@ func (s *Signing) shelf(slot string) *shelf {
 	return f
 }
 
-// Saw gets what is on a token whenever that has changed.
+// Saw updates the cached keys of a slot. Call it whenever the token has changed.
 func (s *Signing) Saw(slot string, o hsm.Objects) { s.shelf(slot).stock.Store(newStock(o.Keys)) }
 
-// newStock leaves the work to the first request, because most slots get none.
+// newStock defers the indexing to the first request, because most slots get none.
 func newStock(listed []hsm.Key) *stock {
 	return &stock{sync.OnceValue(func() map[string][]*key {
 		keys := make(map[string][]*key, len(listed))
@@ -65,7 +65,7 @@ func newStock(listed []hsm.Key) *stock {
 	})}
 }
 
-// stocked is what is on the token of a slot. What was known and did not serve is listed again.
+// stocked returns the cached listing. It lists the token again if there is none, or if it is known, which the caller found outdated.
 func (f *shelf) stocked(ctx context.Context, token *hsm.Token, known *stock) (*stock, error) {
 	if has := f.stock.Load(); has != nil && has != known {
 		return has, nil

@@ -1,4 +1,5 @@
-// Package signing signs and decrypts for programs on other machines: who may, with which key, on which node, and how often it was done.
+// Package signing signs and decrypts for programs on other machines. It authenticates them, checks their rights, finds a node with
+// the key, and counts the operations.
 package signing
 
 import (
@@ -34,7 +35,7 @@ type Slots interface {
 	Token(slot string) (*hsm.Token, error) // refused where the slot is not open
 }
 
-// Certificates knows those of the keys on this node's tokens.
+// Certificates provides the certificates of the keys on this node's tokens.
 type Certificates interface {
 	Status(ctx context.Context, slot, fingerprint string) (issuing.Status, error)
 }
@@ -49,7 +50,7 @@ func New(h *acts.Host, slots Slots, certs Certificates, peers Peers) *Signing {
 	return &Signing{h: h, slots: slots, certs: certs, peers: peers}
 }
 
-// patience is how long a request waits for its turn, and for other nodes: most programs give up after 30 s.
+// patience bounds a request's wait for its turn and for other nodes: most programs give up after 30 s.
 const patience = 20 * time.Second
 
 // An Error tells a program why it gets no signature.
@@ -104,13 +105,13 @@ type PublicKey struct {
 	Certificates string   `json:"certificates"` // in PEM: its own first, then those of the issuers; empty if it has none
 }
 
-// Public tells about a key.
+// Public returns the public key and the certificates of a key.
 func (s *Signing) Public(ctx context.Context, c Credential, name string) (PublicKey, error) {
 	a := s.answer(ctx, question{Credential: c, Request: Request{Key: name}, Public: true}, true)
 	return a.Public, a.err()
 }
 
-// answer does what a program asks. Only the first node hands on to others.
+// answer handles a request. Only the first node forwards it to others.
 func (s *Signing) answer(ctx context.Context, q question, first bool) (a answer) {
 	client, err := s.admit(q.Credential)
 	if err == nil {

@@ -30,7 +30,7 @@ const (
 	InContact          ClientState = "in-contact" // all nodes with its slot have
 )
 
-// A Standing is a signing client with what follows from the reports of the nodes.
+// A Standing is a signing client with its state, derived from the reports of the nodes.
 type Standing struct {
 	cluster.SigningClient
 	State   ClientState   `json:"state"`
@@ -38,7 +38,7 @@ type Standing struct {
 	Nodes   []NodeContact `json:"nodes"`             // all members of the cluster, by name
 }
 
-// A NodeContact is what one node has heard from a client.
+// A NodeContact holds one node's last contacts with a client.
 type NodeContact struct {
 	Node string `json:"node"`
 	cluster.Contact
@@ -46,7 +46,7 @@ type NodeContact struct {
 	Recent  bool `json:"recent"` // it has reported a request from the last 20 minutes
 }
 
-// StandingOf returns how a client is doing.
+// StandingOf returns the state of a client.
 func StandingOf(s *cluster.State, c cluster.SigningClient, now time.Time) Standing {
 	v := Standing{SigningClient: c, LastUse: c.Contact().Used}
 	reached, missed := 0, 0
@@ -116,7 +116,8 @@ func RightWarnings(s *cluster.State, c cluster.SigningClient) (list []string) {
 		list = append(list, fmt.Sprintf("the client %s cannot create keys: slot %q allows no new keys for its purposes", c.Name, c.Slot))
 	case c.May(cluster.RightSingleCopies):
 	case slot.Sync.Mode != cluster.Automatic || coverage.SameTokens(slot).Count(coverage.TakesPart(slot)) < 2:
-		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: change that, or grant the right to create single copies", c.Name, c.Slot))
+		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q does not copy keys to a second HSM automatically: "+
+			"change that, or grant the right to create single copies", c.Name, c.Slot))
 	}
 	if c.May(cluster.RightDelete) && s.GuardsDestruction() {
 		list = append(list, fmt.Sprintf("the client %s cannot destroy keys: a policy requires approval for that, which a program cannot request", c.Name))

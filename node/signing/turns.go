@@ -9,16 +9,16 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// mostAtOnce bounds the calls that a node makes to one module for programs. More would wait there, where nobody can end the wait.
+// mostAtOnce bounds the concurrent calls to one module for clients. More would queue in the module, where they cannot be canceled.
 const mostAtOnce = hsm.SignSessions
 
-// turns decides whose request goes to a module next. The zero value is ready to use.
+// turns schedules requests fairly on each module. The zero value is ready to use.
 type turns struct {
 	mu      sync.Mutex
 	modules map[string]*line // by name
 }
 
-// A line is who uses a module and who waits for it.
+// A line holds the running and waiting requests of one module.
 type line struct {
 	running map[string]int // turns by client
 	total   int

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 )
 
-// handleUse adds the operations with which PKCS#11 clients use the HSM. Nothing is handed on: agents ask other nodes themselves.
+// handleUse registers the operations that use the HSM. They are never forwarded: agents try other nodes themselves.
 func (s *Signing) handleUse(m *p11client.Mux) {
 	p11client.OpSign.Handle(m, s.signForAgent)
 	p11client.OpDecrypt.Handle(m, s.decryptForAgent)

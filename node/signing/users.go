@@ -17,14 +17,15 @@ func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
-		if c := s.SigningClients[name]; c.Slot == slot && !c.Suspended && now.Before(c.Until) && hasKey(c, h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
+		c := s.SigningClients[name]
+		if c.Slot == slot && !c.Suspended && now.Before(c.Until) && hasKey(c, h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// hasKey reports whether a key is among those to which a client is limited, if it is.
+// hasKey reports whether the client's list of keys is empty or names h.
 func hasKey(c cluster.SigningClient, h cluster.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
 }

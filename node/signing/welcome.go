@@ -37,7 +37,7 @@ func (s *Signing) welcome(ctx context.Context, c cluster.SigningClient) p11clien
 	return w
 }
 
-// usable says why this node cannot use a slot now. An open slot counts only if its HSM has answered in the last seconds.
+// usable returns why this node cannot use a slot now, or nil. An open slot counts only if its HSM has answered recently.
 func (s *Signing) usable(ctx context.Context, slot string) error {
 	token, err := s.slots.Token(slot)
 	if err != nil {

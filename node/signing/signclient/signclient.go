@@ -1,4 +1,4 @@
-// Package signclient has Go programs sign and decrypt over HTTPS with keys that are in a slot of Keyferry: see docs/guides/signing-requests.md.
+// Package signclient lets Go programs sign and decrypt over HTTPS with keys in a Keyferry slot: see docs/guides/signing-requests.md.
 package signclient
 
 import (
@@ -77,47 +77,47 @@ func parsePublic(der []byte) (crypto.PublicKey, error) {
 // Public implements crypto.Signer. An ML-DSA key has the type that CIRCL gives it, such as *mldsa65.PublicKey.
 func (s *Signer) Public() crypto.PublicKey { return s.public }
 
-// signTime is how long a signature may take: a node waits up to 20 s for its HSM and for other nodes.
+// signTime bounds one request: a node waits up to 20 s for its HSM and for other nodes.
 const signTime = 30 * time.Second
 
 // Sign implements crypto.Signer for SHA-256, SHA-384 and SHA-512, and for messages of up to 32 KiB with Ed25519 and ML-DSA.
 // For those, opts is crypto.Hash(0), and the context is empty.
 func (s *Signer) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
-	order := map[string]any{"key": s.key, "digest": digest, "mechanism": "ecdsa"}
+	request := map[string]any{"key": s.key, "digest": digest, "mechanism": "ecdsa"}
 	hash := opts.HashFunc()
 	switch s.public.(type) {
 	case ed25519.PublicKey:
 		if hash != 0 {
 			return nil, errors.New("Ed25519 signs messages, not digests")
 		}
-		order = map[string]any{"key": s.key, "message": digest, "mechanism": "ed25519"}
+		request = map[string]any{"key": s.key, "message": digest, "mechanism": "ed25519"}
 	case sign.PublicKey:
 		if hash != 0 {
 			return nil, errors.New("ML-DSA signs messages, not digests")
 		}
-		order = map[string]any{"key": s.key, "message": digest, "mechanism": "ml-dsa"}
+		request = map[string]any{"key": s.key, "message": digest, "mechanism": "ml-dsa"}
 	case *rsa.PublicKey:
-		order["mechanism"] = "rsa-pkcs1"
+		request["mechanism"] = "rsa-pkcs1"
 		if pss, ok := opts.(*rsa.PSSOptions); ok {
 			if pss.SaltLength != rsa.PSSSaltLengthEqualsHash && pss.SaltLength != hash.Size() {
 				return nil, errors.New("the salt must be as long as the digest (rsa.PSSSaltLengthEqualsHash)")
 			}
-			order["mechanism"] = "rsa-pss"
+			request["mechanism"] = "rsa-pss"
 		}
 	}
 	if hash != 0 {
-		order["hash"] = map[crypto.Hash]string{crypto.SHA256: "sha256", crypto.SHA384: "sha384", crypto.SHA512: "sha512"}[hash]
+		request["hash"] = map[crypto.Hash]string{crypto.SHA256: "sha256", crypto.SHA384: "sha384", crypto.SHA512: "sha512"}[hash]
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), signTime)
 	defer cancel()
 	var made struct{ Signature []byte }
-	err := s.client.do(ctx, http.MethodPost, "/sign", order, &made)
+	err := s.client.do(ctx, http.MethodPost, "/sign", request, &made)
 	return made.Signature, err
 }
 
 // An Error is a refusal of the node.
 type Error struct {
-	Status  int // of HTTP: 429 and 503 may pass
+	Status  int // of HTTP; 429 and 503 are temporary
 	Code    string
 	Message string
 }
