@@ -34,7 +34,7 @@ type ApprovalRef struct {
 
 var exampleApproval = ApprovalRef{ID: "k7m2q4xw6b3d5hzat2v7c4nr6e"}
 
-// ListPolicies returns the policies, ordered by action. A policy says how many people must approve a
+// ListPolicies returns the policies, ordered by action. A policy says how many users must approve a
 // kind of action.
 var ListPolicies = declare[[]approvals.PolicyView](Spec{
 	Name: "ListPolicies", Summary: "List policies",
@@ -51,7 +51,7 @@ var SetPolicy = declare[[]approvals.PolicyView](Spec{
 // SetPolicyRequest is the request of SetPolicy.
 type SetPolicyRequest struct {
 	PolicyRef
-	Needs int    `json:"needs"` // How many people must approve, in addition to the requester: 1 to 10.
+	Needs int    `json:"needs"` // How many users must approve, in addition to the requester: 1 to 10.
 	Role  string `json:"role"`  // The role that they must have, such as security-officer.
 	// The version of the policy that you have read, or 0 if there was none. The call fails if it has
 	// changed since. By default any version is replaced.

@@ -175,7 +175,7 @@ func read(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err err
 	return resume(r, b, limit)
 }
 
-// resume is like read, but b may already hold the beginning of the frame.
+// resume is like readFrame, but b may already hold the beginning of the frame.
 func resume(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, err error) {
 	const length = 4
 	if _, err := io.CopyN(b, r, int64(max(length-b.Len(), 0))); err != nil {

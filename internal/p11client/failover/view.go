@@ -240,7 +240,7 @@ func (s *Slot) Objects(ctx context.Context) (*p11client.Objects, error) {
 	return s.Known(), nil
 }
 
-// refresh updates the view from the first complete listing, or else from all that arrive. The caller holds view.turn.
+// refresh updates the view from the first complete listing, or else from all that arrive. The caller holds view.refreshing.
 func (s *Slot) refresh(ctx context.Context) error {
 	v := &s.view
 	_, holders := s.members()

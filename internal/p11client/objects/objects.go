@@ -45,7 +45,7 @@ type Objects struct {
 	tokens map[string]*listed // by slot
 }
 
-// New returns the handlers of a node. The caller must pass listings to Saw, and run Follow and Sweep.
+// New returns the handlers of a node. The caller must pass listings to Observe, and run Follow and Sweep.
 func New(h *acts.Host, around Around) *Objects {
 	return &Objects{CopyLimit: copyLimit, h: h, around: around, temporaries: newTemporaries(h.Name()), tokens: map[string]*listed{}}
 }

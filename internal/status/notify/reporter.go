@@ -104,7 +104,7 @@ func (r *Reporter) Answer(q Question) Report {
 
 const (
 	askTime  = 5 * time.Second // for the report of a node
-	sendTime = time.Minute     // for one parcel
+	sendTime = time.Minute     // for one batch
 )
 
 // ask queries nodes concurrently, and returns the reports of those that answered.

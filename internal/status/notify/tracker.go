@@ -16,7 +16,7 @@ type book struct {
 	r      *Reporter
 	keeper keeper
 
-	quiet    map[string]time.Time // see follow
+	quiet    map[string]time.Time // see ledger.updateNotices
 	found    map[string]Finding   // by ID, from the last check
 	nextLook time.Time
 	repeated map[string]time.Time // by recipient
