@@ -37,7 +37,7 @@ type order struct {
 	Path, Token, Code string
 	InitArgs          string
 
-	// See templates.go.
+	// See objects.go.
 	Mechanism  uint
 	Attributes []*pkcs11.Attribute
 	Private    []*pkcs11.Attribute

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/pubkey"
 	"github.com/miekg/pkcs11"
+
+	"github.com/keyferry/keyferry/pubkey"
 )
 
 const mechEdwardsGen = 0x1055 // CKM_EC_EDWARDS_KEY_PAIR_GEN
@@ -82,4 +84,15 @@ func (f *Foreign) CreateKinds() (n int) {
 	secret("GCM only", pkcs11.CKK_AES, 32, Template{pkcs11.CKA_ENCRYPT: true, pkcs11.CKA_SIGN: false, pkcs11.CKA_VERIFY: false,
 		pkcs11.CKA_ALLOWED_MECHANISMS: []byte{0x87, 0x10, 0, 0, 0, 0, 0, 0}}) // CKM_AES_GCM
 	return n
+}
+
+// GenerateMLDSA creates an extractable ML-DSA key pair.
+func (f *Foreign) GenerateMLDSA(typ, id, label string) {
+	f.t.Helper()
+	const generator, parameterSet = 0x1C, 0x61D // CKM_ML_DSA_KEY_PAIR_GEN, CKA_PARAMETER_SET
+	f.GeneratePair(generator,
+		Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: label,
+			pkcs11.CKA_VERIFY: true, parameterSet: 1 + slices.Index(pubkey.MLDSATypes(), typ)},
+		Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_ID: id, pkcs11.CKA_LABEL: label, pkcs11.CKA_SIGN: true,
+			pkcs11.CKA_PRIVATE: true, pkcs11.CKA_SENSITIVE: true, pkcs11.CKA_EXTRACTABLE: true})
 }

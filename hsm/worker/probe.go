@@ -1,7 +1,12 @@
 package worker
 
 import (
+	"slices"
+
+	"github.com/miekg/pkcs11"
+
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/pubkey"
 )
 
 // probe queries the module's capabilities. It never calls C_InitToken, which needs no session and may destroy a token.
@@ -30,4 +35,69 @@ func (w *worker) probe(hsm.Empty) (hsm.ProbeReply, error) {
 		return nil
 	})
 	return reply, failure("module", err)
+}
+
+// offered lists the kinds of key pairs that users can choose, with their size in the mechanism info; 0 if modules disagree on it.
+var offered = []struct {
+	size uint
+	spec hsm.KeySpec
+}{
+	{256, hsm.KeySpec{Type: pubkey.EC, Curve: "P-256"}}, {384, hsm.KeySpec{Type: pubkey.EC, Curve: "P-384"}}, {521, hsm.KeySpec{Type: pubkey.EC, Curve: "P-521"}},
+	{2048, hsm.KeySpec{Type: pubkey.RSA, Bits: 2048}}, {3072, hsm.KeySpec{Type: pubkey.RSA, Bits: 3072}}, {4096, hsm.KeySpec{Type: pubkey.RSA, Bits: 4096}},
+	{0, hsm.KeySpec{Type: pubkey.Ed25519}},
+	{0, hsm.KeySpec{Type: pubkey.MLDSA44}}, {0, hsm.KeySpec{Type: pubkey.MLDSA65}}, {0, hsm.KeySpec{Type: pubkey.MLDSA87}},
+}
+
+// creates asks the module which key pairs it can create on a token.
+func (w *worker) creates(a hsm.TokenArgs) (hsm.CreatesReply, error) {
+	var reply hsm.CreatesReply
+	err := w.session(a.Serial, func(t *openToken, _ pkcs11.SessionHandle) error {
+		return w.reading(func() error {
+			list, err := w.ctx.GetMechanismList(t.slot)
+			if err != nil {
+				return err
+			}
+			token, err := w.tokenInfo(t.slot)
+			if err != nil {
+				return err
+			}
+			for _, one := range offered {
+				generator, _, _ := shapeOf(one.spec) // all of them have one
+				i := slices.IndexFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == generator })
+				if i < 0 || !w.deviceCreates(token, one.spec) {
+					continue
+				}
+				info, err := w.ctx.GetMechanismInfo(t.slot, list[i:i+1])
+				if err == nil && one.size != 0 && info.MaxKeySize != 0 && (one.size < info.MinKeySize || one.size > info.MaxKeySize) {
+					continue
+				}
+				one.spec.Extractable = !w.profile.KeysStay && !(one.spec.Type == pubkey.Ed25519 && w.profile.NoEdwards)
+				reply.Kinds = append(reply.Kinds, one.spec)
+			}
+			return nil
+		})
+	})
+	return reply, failure("token "+a.Serial, err)
+}
+
+// deviceCreates reports whether the device creates a kind of key for which its module lists a mechanism.
+func (w *worker) deviceCreates(token pkcs11.TokenInfo, spec hsm.KeySpec) bool {
+	switch w.profile.Creation {
+	case hsm.InPIVSlot:
+		return hsm.PIVCreates(version(token.FirmwareVersion), spec)
+	case hsm.InCloudKMS:
+		_, found := kmsAlgorithmFor(spec)
+		return found
+	}
+	return !w.profile.NoP521 || spec.Curve != "P-521"
+}
+
+// lists reports whether the token of a session lists a mechanism.
+func (w *worker) lists(s pkcs11.SessionHandle, mechanism uint) bool {
+	info, err := w.ctx.GetSessionInfo(s)
+	if err != nil {
+		return false
+	}
+	list, err := w.ctx.GetMechanismList(info.SlotID)
+	return err == nil && slices.ContainsFunc(list, func(m *pkcs11.Mechanism) bool { return m.Mechanism == mechanism })
 }
