@@ -58,7 +58,7 @@ type Audit struct {
 	Hash string `json:"hash"`
 }
 
-// What opens the keys in a backup.
+// Levels name what opens the keys in a backup.
 const (
 	LevelNone   = "none"   // it has no keys
 	LevelSecret = "secret" // the recovery code

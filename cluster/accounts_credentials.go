@@ -57,7 +57,7 @@ func (s *State) joinsApprovers(c *PutAccount, actor Actor) bool {
 	return false
 }
 
-// cleanLogins removes credentials that others have added from the accounts with a role, when those become approvers.
+// cleanLogins removes the certificates that others have added from the accounts with a role, when those become approvers.
 func (s *State) cleanLogins(role string, m Meta) {
 	for _, name := range sorted(s.Accounts) {
 		if a := s.Accounts[name]; a.Has(role) && len(a.Foreign()) > 0 {

@@ -43,7 +43,7 @@ func (k MasterKey) Transport() []byte {
 
 // Escrowed is the copy of a key in escrow.
 type Escrowed struct {
-	Slot    string    `json:"slot"` // where it was when it came into escrow
+	Slot    string    `json:"slot"` // its slot when it was put into escrow
 	Node    string    `json:"node"`
 	Label   string    `json:"label"`
 	Type    string    `json:"type"`            // in words

@@ -26,7 +26,7 @@ type LostKey struct {
 	Dismissed bool   `json:"dismissed,omitempty"` // the checklist does not wait for it
 }
 
-// remember records the slots and keys of the lost cluster in s, which is being restored on one node.
+// remember records the slots and keys of the lost cluster in s, which is being restored on one node, and suspends its clients.
 func (s *State) remember(lost *State, node string) {
 	after := s.Backup.After
 	after.Nodes = sorted(lost.Nodes)

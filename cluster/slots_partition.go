@@ -19,7 +19,7 @@ type Partition struct {
 	Version  uint64    `json:"version,omitempty"` // increases with each change, and is 0 before the first; see replacing
 }
 
-// What a slot can be used for. A key is of one kind: UseCA, UseOCSP or UseOther. See UsesOfKey.
+// The uses of a slot. A key is of one kind: UseCA, UseOCSP or UseOther. See UsesOfKey.
 const (
 	UseNewCA    = "new-ca" // create such keys
 	UseNewOCSP  = "new-ocsp"

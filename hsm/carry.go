@@ -2,7 +2,6 @@ package hsm
 
 import (
 	"crypto/aes"
-	"crypto/cipher"
 	"crypto/ecdh"
 	"crypto/rand"
 	"crypto/rsa"
@@ -54,13 +53,8 @@ func Carry(transport, private, public []byte) (Carried, error) {
 	}
 	defer clear(shared)
 	c := Carried{Ephemeral: own.PublicKey().Bytes()}
-	kek := make([]byte, 32)
+	kek := SubKey(shared, CarriedContext(transport, c.Ephemeral, public))
 	defer clear(kek)
-	block, err := aes.NewCipher(shared[len(shared)-32:])
-	if err != nil {
-		return Carried{}, err
-	}
-	cipher.NewCBCEncrypter(block, make([]byte, aes.BlockSize)).CryptBlocks(kek, CarriedContext(transport, c.Ephemeral, public))
 	c.PackageKey, c.Blob = WrapKWP(kek, key), WrapKWP(key, private)
 	return c, nil
 }

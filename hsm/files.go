@@ -1,6 +1,7 @@
 package hsm
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"os"
@@ -35,10 +36,7 @@ func (c Config) Folder() string {
 	if !strings.Contains(filepath.Base(c.Path), "softhsm") {
 		return ""
 	}
-	conf := c.Env["SOFTHSM2_CONF"]
-	if conf == "" {
-		conf = os.Getenv("SOFTHSM2_CONF")
-	}
+	conf := cmp.Or(c.Env["SOFTHSM2_CONF"], os.Getenv("SOFTHSM2_CONF"))
 	home, _ := os.UserHomeDir()
 	for _, path := range []string{conf, filepath.Join(home, ".config/softhsm2/softhsm2.conf"), "/etc/softhsm/softhsm2.conf", "/etc/softhsm2.conf"} {
 		if text, err := os.ReadFile(path); err == nil {

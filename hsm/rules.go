@@ -2,6 +2,7 @@ package hsm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -35,15 +36,12 @@ func (r Rules) Names() []string {
 // ParseRules is the inverse of Rules.Names.
 func ParseRules(names []string) (Rules, error) {
 	var r Rules
-next:
 	for _, name := range names {
-		for i, n := range ruleNames {
-			if n == name {
-				r |= 1 << i
-				continue next
-			}
+		i := slices.Index(ruleNames, name)
+		if i < 0 {
+			return 0, fmt.Errorf("%q is not a rule for keys", name)
 		}
-		return 0, fmt.Errorf("%q is not a rule for keys", name)
+		r |= 1 << i
 	}
 	return r, nil
 }

@@ -155,24 +155,10 @@ func CheckOf(key []byte) []byte {
 // kwpHead is the initial value of RFC 5649: its constant and the length of a share.
 var kwpHead = []byte{0xa6, 0x59, 0x59, 0xa6, 0, 0, 0, shareSize}
 
-// wrapShare is RFC 5649 for a key of 32 bytes.
+// wrapShare wraps a share by RFC 5649, and clears kek.
 func wrapShare(kek, share []byte) []byte {
 	defer clear(kek)
-	block, err := aes.NewCipher(kek)
-	if err != nil {
-		panic(err)
-	}
-	r := append(append(make([]byte, 0, wrappedShare), kwpHead...), share...)
-	var b [aes.BlockSize]byte
-	for step := range uint64(6 * shareSize / 8) {
-		at := r[8*(step%(shareSize/8)+1):][:8]
-		copy(b[:8], r)
-		copy(b[8:], at)
-		block.Encrypt(b[:], b[:])
-		binary.BigEndian.PutUint64(r, binary.BigEndian.Uint64(b[:])^(step+1))
-		copy(at, b[8:])
-	}
-	return r
+	return WrapKWP(kek, share)
 }
 
 func unwrapShare(kek, blob []byte) ([]byte, error) {

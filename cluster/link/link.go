@@ -10,8 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -197,11 +199,7 @@ func (c *conn) Close() error {
 func (l *Link) open() []*conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	open := make([]*conn, 0, len(l.conns))
-	for c := range l.conns {
-		open = append(open, c)
-	}
-	return open
+	return slices.Collect(maps.Keys(l.conns))
 }
 
 // Renew makes later requests use new connections. Call it after this node or another has a new identity. Running

@@ -107,8 +107,8 @@ func (w *worker) checkValue(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o obj
 		return check
 	}
 	w.writing(func() error {
-		c, err := w.ctx.CopyObject(s, h,
-			attributes{attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_SIGN, true)}) // keeps its mechanisms, so the MAC may still be refused
+		// The copy keeps its mechanisms, so the MAC may still be refused.
+		c, err := w.ctx.CopyObject(s, h, attributes{attr(pkcs11.CKA_TOKEN, false), attr(pkcs11.CKA_SIGN, true)})
 		if err == nil {
 			defer w.ctx.DestroyObject(s, c)
 			check, err = w.macWith(s, c, t.mac)
