@@ -76,7 +76,6 @@ func (s *State) CurrentCertificates(slot string) map[string]CertificateRecord {
 	return found
 }
 
-// listsKey reports whether a node has a key in a slot.
 func (s *State) listsKey(slot, fp string) bool {
 	for _, inventory := range s.Keys[slot] {
 		if _, has := inventory.Keys[fp]; has {

@@ -127,7 +127,6 @@ func (s *State) isLoss(slot, node string, held *Inventory, now time.Time) bool {
 	return n > lossFew && n > len(held.Keys) || n > 1 && len(held.Keys) == 0
 }
 
-// stay cancels the pending deletion of a key on the other nodes.
 func (i *Inventory) stay(fp string) {
 	if g, gone := i.Gone[fp]; gone && !g.Due.IsZero() {
 		g.Due, g.Loss, g.Postponed = time.Time{}, false, false

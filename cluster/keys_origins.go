@@ -302,7 +302,6 @@ func (s *State) useIn(slot Slot, fp string) string {
 	return use
 }
 
-// checkOrigins checks the format of slot IDs.
 func checkOrigins(ids List[string]) error {
 	for _, id := range ids.Items() {
 		if err := checkLine("ID of a slot", id, maxText); err != nil {

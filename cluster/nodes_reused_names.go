@@ -35,7 +35,6 @@ func (s *State) disinherit(n Node, m Meta) {
 	}
 }
 
-// dropInvites invalidates the matching join codes.
 func (s *State) dropInvites(drop func(Invite) bool) {
 	s.Invites = maps.Clone(s.Invites)
 	maps.DeleteFunc(s.Invites, func(_ string, i Invite) bool { return drop(i) })

@@ -109,7 +109,6 @@ func sentenceBefore(reason string, values []any) string {
 	return fill(text, words)
 }
 
-// refused returns the audit entry for a refused command.
 func (s *State) refused(e Entry, why *Error) Entry {
 	e.Result = Refused
 	if s.Protocol() < protocolReasons || why.Reason == "" {

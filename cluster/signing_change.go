@@ -36,7 +36,6 @@ func (c *ChangeSigningClient) describe() (string, string) {
 		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) + withRights(c.Rights)
 }
 
-// of returns the client with the change applied.
 func (c *ChangeSigningClient) of(p SigningClient) SigningClient {
 	p.Name, p.Slot, p.Keys, p.Uses, p.Until, p.PerMinute = c.Name, c.Slot, c.Keys, c.Uses, c.Until, c.PerMinute
 	p.Rights = c.Rights

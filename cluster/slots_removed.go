@@ -208,7 +208,6 @@ func (s *State) roomToRemember(label string) error {
 	return nil
 }
 
-// forgetFormer drops all that is remembered of removed tokens.
 func (s *State) forgetFormer() {
 	s.Removed = nil
 	for label, slot := range s.Slots {

@@ -98,7 +98,6 @@ func (m *Module) catchUp(ctx context.Context, open []string, login bool) (differ
 	return false, nil
 }
 
-// contentsApart returns the objects that a new child sees.
 func (m *Module) contentsApart(ctx context.Context, open []string, login bool) (objectSet, error) {
 	for _, serial := range open {
 		if err := m.refusal(serial); err != nil && login {

@@ -78,7 +78,6 @@ func (m *Module) hush(text []byte) {
 	}
 }
 
-// dumped is the number of bytes in a line of a hex dump.
 const dumped = 16
 
 // blank overwrites a code in text with zeros, including its parts on separate lines of a hex dump.

@@ -124,7 +124,6 @@ var Wrappings = []uint{
 	0x210A,     // CKM_AES_KEY_WRAP_PAD
 }
 
-// judge derives the findings.
 func (p *Probe) judge() {
 	maker := p.profile.Maker
 	used := slices.ContainsFunc(p.Tokens, func(t ProbedToken) bool { return !t.Empty })
@@ -231,7 +230,6 @@ func (p *Probe) lacks(functions ...string) string {
 	return "The module has no " + strings.Join(missing, " and no ") + "."
 }
 
-// judgeTravel adds whether keys can be sent and received.
 func (p *Probe) judgeTravel(add func(string, string, ...string), maker Maker) {
 	unlisted := p.unlisted()
 	for _, way := range []struct{ what, function, only, switched string }{

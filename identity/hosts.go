@@ -128,7 +128,6 @@ func limit(t *x509.Certificate, hosts []string) {
 	}
 }
 
-// alone returns the range that contains only ip.
 func alone(ip net.IP) *net.IPNet {
 	if v4 := ip.To4(); v4 != nil {
 		return &net.IPNet{IP: v4, Mask: net.CIDRMask(32, 32)}

@@ -57,7 +57,6 @@ func (r *Reader) Prepare(c Card, pin []byte) (Key, error) {
 	return made[i], r.Use(c, made[i], pin, try)
 }
 
-// try tests the key by a key agreement with a new one.
 func try(key ecdh.KeyExchanger) error {
 	fresh, err := key.Curve().GenerateKey(rand.Reader)
 	if err != nil {

@@ -51,7 +51,6 @@ func openSCSettings() string {
 // moduleBlock begins the settings of OpenSC's PKCS#11 library. Only the first such block counts.
 var moduleBlock = regexp.MustCompile(`(?m)^\s*app\s+"?opensc-pkcs11"?\s*\{`)
 
-// ignoring adds readers to those that the settings ignore.
 func ignoring(settings string, readers []string) string {
 	var quoted []string
 	for _, name := range readers {

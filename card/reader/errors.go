@@ -59,7 +59,6 @@ func CodeOf(err error) Code {
 	return ""
 }
 
-// failed explains an error of the library.
 func (c Card) failed(err error) error {
 	code, ok := errors.AsType[pkcs11.Error](err)
 	if _, explained := errors.AsType[*Error](err); explained || !ok {

@@ -32,7 +32,6 @@ func (e *DialError) Error() string {
 	return fmt.Sprintf("node %q cannot be reached at %s: %s", e.Node, e.Address, e.cause())
 }
 
-// cause explains the network error.
 func (e *DialError) cause() string {
 	_, unresolved := errors.AsType[*net.DNSError](e.Err)
 	timeout, _ := errors.AsType[net.Error](e.Err)

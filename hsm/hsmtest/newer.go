@@ -49,7 +49,6 @@ func NeedNewer(t testing.TB, what string) {
 	}
 }
 
-// newer finds a file among the newer packages.
 func newer(t testing.TB, what, pattern string) string {
 	t.Helper()
 	NeedNewer(t, what)

@@ -124,7 +124,6 @@ func (w *worker) copySigns(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o obje
 
 var errNotAllowed = errors.New("the key may not do that")
 
-// doubtOf returns the Doubt for a failed verification.
 func doubtOf(err error) hsm.Doubt {
 	if err == errNotAllowed {
 		return hsm.Doubt{Code: hsm.DoubtUnable}
@@ -170,7 +169,6 @@ func (w *worker) answer(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o object,
 	return proof{}, err
 }
 
-// allows reports whether a key may be used with a mechanism.
 func allows(o object, mechanism uint) bool {
 	only := mechanisms(o.values[pkcs11.CKA_ALLOWED_MECHANISMS])
 	return len(only) == 0 || slices.Contains(only, uint32(mechanism))

@@ -108,7 +108,6 @@ func (f *folder) scanSettled(was map[string]stamp) error {
 	return f.scan()
 }
 
-// scan replaces the stamps.
 func (f *folder) scan() error {
 	dir, err := os.Open(f.path)
 	if err != nil {

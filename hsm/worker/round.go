@@ -58,7 +58,6 @@ func (r *round) plan(handles []pkcs11.ObjectHandle, known map[pkcs11.ObjectHandl
 	r.queue = append(r.queue, others...)
 }
 
-// checkAt returns what is read of an object in a turn.
 func checkAt(turn int, o object, d depth) check {
 	switch {
 	case turn%wholeEach == 0 || d == whole:
@@ -69,7 +68,6 @@ func checkAt(turn int, o object, d depth) check {
 	return readNothing
 }
 
-// next removes the first object from the queue.
 func (r *round) next() (pkcs11.ObjectHandle, check) {
 	h := r.queue[0]
 	c := r.checks[h]

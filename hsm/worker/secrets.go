@@ -42,7 +42,6 @@ func secretTypeOf(keyType uint) (secretType, bool) {
 	return secretType{}, false
 }
 
-// keyTypeOf returns the CKA_KEY_TYPE for the name of a type.
 func keyTypeOf(name string) (uint, bool) {
 	switch name {
 	case "RSA":

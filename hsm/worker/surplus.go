@@ -16,7 +16,6 @@ type surplus struct {
 	reported     int       // files that stay, such as those that a crash has left, are reported once
 }
 
-// note records the result of a search.
 func (s *surplus) note(files, found int, now time.Time) {
 	s.reported = max(0, min(s.reported, files-found))
 	switch {

@@ -201,7 +201,6 @@ func (u *update) drop(h pkcs11.ObjectHandle) {
 	}
 }
 
-// note records that an object changed.
 func (u *update) note(o object) {
 	u.changed, u.c.stale = true, true
 	if id := o.values[pkcs11.CKA_ID]; len(id) > 0 {

@@ -37,7 +37,6 @@ func (w *worker) using(serial string, f func(pkcs11.SessionHandle) error) error 
 	return nil
 }
 
-// keptSession takes a session that was used before.
 func (w *worker) keptSession(serial string) (*openToken, pkcs11.SessionHandle, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
