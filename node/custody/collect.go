@@ -63,10 +63,10 @@ func (c *collecting) put(k needKey, split, account string, share []byte) (again 
 func (c *collecting) expire(k needKey, p *pile) {
 	c.mu.Lock()
 	mine := c.piles[k] == p
-	if mine {
+	if mine { // otherwise the caller of take may be using the shares
 		delete(c.piles, k)
+		p.wipe()
 	}
-	p.wipe()
 	c.mu.Unlock()
 	if mine && c.expired != nil {
 		c.expired(k)

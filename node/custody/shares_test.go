@@ -254,3 +254,14 @@ func FuzzShares(f *testing.F) {
 		}
 	})
 }
+
+// The timer can fire while take stops it.
+func TestExpiryLeavesTakenShares(t *testing.T) {
+	c, k := newCollecting(), needKey{}
+	c.put(k, "split", "anna", []byte("share"))
+	p := c.piles[k]
+	shares, _ := c.take(k, func(map[string]map[string][]byte) bool { return true })
+	if c.expire(k, p); string(shares["split"]["anna"]) != "share" {
+		t.Errorf("the shares were wiped while in use: %q", shares)
+	}
+}
