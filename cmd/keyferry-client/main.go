@@ -14,11 +14,12 @@ import (
 	"runtime/debug"
 
 	"github.com/keyferry/keyferry/internal/p11client/agent"
+	"github.com/keyferry/keyferry/internal/sys/proc"
 	"github.com/spf13/cobra"
 )
 
 func main() {
-	err := agent.Harden()
+	err := proc.ProtectMemory()
 	if err == nil {
 		err = newRoot().ExecuteContext(context.Background())
 	}

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -17,7 +16,6 @@ import (
 	"github.com/keyferry/keyferry/internal/web/webcert"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf"
-	"golang.org/x/sys/unix"
 )
 
 // Options are the settings of a daemon that do not come from its configuration file.
@@ -68,7 +66,7 @@ func Run(ctx context.Context, opts Options) error {
 	if err := checkPorts(cfg); err != nil {
 		return err
 	}
-	if err := harden(); err != nil {
+	if err := proc.ProtectMemory(); err != nil {
 		return err
 	}
 	// The node opens its store, its modules and, if it is a member, its part in the cluster.
@@ -107,15 +105,4 @@ func (d *daemon) startNotifications(ctx context.Context) (stop func()) {
 		cancel()
 		reporter.Wait()
 	}
-}
-
-// harden keeps the codes in this process's memory out of core files and other users' debuggers.
-func harden() error {
-	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-		return fmt.Errorf("prctl: %w", err)
-	}
-	if err := unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}); err != nil {
-		return fmt.Errorf("setrlimit: %w", err)
-	}
-	return nil
 }

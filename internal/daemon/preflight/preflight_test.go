@@ -255,7 +255,7 @@ func TestFaults(t *testing.T) {
 		"warning restart_dir:...app is not an executable":         file("restart.d/app", 0o644, ""),
 		"unchecked restart_units:...a.service":                    set("units", `restart_units = ["a.service"]`),
 		"failed backup b:...DIR/nas does not exist...mount":       set("[more]", "[[backup]]\nname = \"b\"\ndirectory = \"DIR/nas\""),
-		"failed backup s:...all users have access to DIR/key": file("key", 0o646, sftp),
+		"failed backup s:...all users have access to DIR/key":     file("key", 0o646, sftp),
 		"failed backup s:...as ssh-keygen writes it":              file("key", 0o600, sftp),
 		"failed notify n:...cannot read DIR/url":                  file("url", 0, "[[notify]]\nname = \"n\"\nurl_file = \"DIR/url\""),
 		"failed notify n:...https":                                file("url", 0o600, "[[notify]]\nname = \"n\"\nurl_file = \"DIR/url\""),

@@ -19,7 +19,6 @@ import (
 	"github.com/keyferry/keyferry/internal/p11client"
 	"github.com/keyferry/keyferry/internal/p11client/failover"
 	"github.com/keyferry/keyferry/internal/sys/unixsock"
-	"golang.org/x/sys/unix"
 )
 
 // Default paths of the agent.
@@ -214,17 +213,6 @@ func (a *agent) refuse(who caller, reason string) {
 		a.refused.Store(who.user, time.Now())
 		a.Log.Warn("a user is refused", "uid", who.user, "reason", reason)
 	}
-}
-
-// Harden keeps keys, PINs and decrypted data in this process's memory out of core files and other processes' debuggers.
-func Harden() error {
-	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-		return fmt.Errorf("prctl: %w", err)
-	}
-	if err := unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}); err != nil {
-		return fmt.Errorf("setrlimit: %w", err)
-	}
-	return nil
 }
 
 // statusSocket returns the socket for "keyferry-client status" that belongs to the module's socket.

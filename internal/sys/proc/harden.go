@@ -8,13 +8,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Harden is for a child that loads a PKCS#11 module. It keeps its memory from other processes, core files and the log.
-func Harden() error {
+// ProtectMemory keeps the memory of this process out of core files and the debuggers of other processes.
+func ProtectMemory() error {
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
 		return fmt.Errorf("prctl: %w", err)
 	}
 	if err := unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}); err != nil {
 		return fmt.Errorf("setrlimit: %w", err)
+	}
+	return nil
+}
+
+// Harden is ProtectMemory for a child that loads a PKCS#11 module. It also keeps crash reports out of the log.
+func Harden() error {
+	if err := ProtectMemory(); err != nil {
+		return err
 	}
 	debug.SetTraceback("none") // a trace could show arguments
 	return dieQuietly()
