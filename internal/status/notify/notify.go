@@ -53,7 +53,7 @@ type Host interface {
 
 	// Look returns the problems that only this node knows of or, if all is set, those of its status page. It also returns
 	// the open notices that are verified to be resolved.
-	Look(all bool, open []cluster.Notice) Sight
+	Look(all bool, open []cluster.Notice) Observation
 
 	// Describe returns the text for a notice whose problem this node has not seen.
 	Describe(cluster.Notice) Wording
@@ -118,8 +118,8 @@ type Wording struct {
 	URL    string `json:"url,omitempty"`
 }
 
-// A Sight is the result of one node's check. A problem that is in neither list may or may not exist.
-type Sight struct {
+// An Observation is the result of one node's check. A problem that is in neither list may or may not exist.
+type Observation struct {
 	Found []Finding `json:"found,omitempty"` // the most urgent first
 	Over  []string  `json:"over,omitempty"`  // IDs
 }
@@ -132,7 +132,7 @@ type Question struct {
 
 // A Report answers a Question.
 type Report struct {
-	Sight
+	Observation
 	Outlets []Outlet `json:"outlets"`
 	Absent  []string `json:"absent,omitempty"` // only if problems were not requested: the keys of notices that end unless their problems return
 }

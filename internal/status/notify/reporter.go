@@ -90,7 +90,7 @@ const maxReported = 200
 func (r *Reporter) Answer(q Question) Report {
 	report := Report{Outlets: r.Outlets()}
 	if q.Look {
-		report.Sight = r.host.Look(false, q.Open)
+		report.Observation = r.host.Look(false, q.Open)
 		report.Found = report.Found[:min(len(report.Found), maxReported)]
 		return report
 	}

@@ -192,7 +192,7 @@ func (b *book) observe(ctx context.Context, s Standing, d duty, open map[string]
 	}
 	reports := b.r.ask(ctx, questions)
 	began := time.Now()
-	reports[b.r.node] = Report{Sight: b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node]), Outlets: b.r.Outlets()}
+	reports[b.r.node] = Report{Observation: b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node]), Outlets: b.r.Outlets()}
 	b.nextLook = began.Add(min(lookShare*time.Since(began), maxPause))
 
 	o := observation{now: now(), outlets: map[string][]Outlet{}, over: map[string]bool{},

@@ -288,7 +288,7 @@ func (p *process) Standing() Standing {
 }
 
 // Look calls everything over that it does not find, so it is up to the reporter to ask the right node.
-func (p *process) Look(all bool, open []cluster.Notice) (s Sight) {
+func (p *process) Look(all bool, open []cluster.Notice) (s Observation) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.looks++
@@ -297,7 +297,7 @@ func (p *process) Look(all bool, open []cluster.Notice) (s Sight) {
 		return Finding{ID: kind + "-" + p.name, Kind: kind, Node: p.name, Witness: p.name, Severity: "bad"}
 	}
 	if p.sealed {
-		return Sight{Found: []Finding{own("sealed")}}
+		return Observation{Found: []Finding{own("sealed")}}
 	}
 	if !majority {
 		s.Found = append(s.Found, own("alone"))

@@ -14,7 +14,7 @@ import (
 
 // see turns a situation into findings: all, or those that only its node knows of. An open notice is over if it is not among
 // them although it would be.
-func see(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Sight) {
+func see(v *situation.Situation, all bool, open []cluster.Notice) (s notify.Observation) {
 	console, listed := v.State.Nodes[v.Node].WebURL, map[string]bool{}
 	for _, p := range situation.Separate(v.Problems()) {
 		if !listed[p.ID] && (all || situation.KindOf(p.Kind).Local) {

@@ -89,13 +89,13 @@ func role(state *cluster.State, status cluster.Status, answering []string) notif
 	return notify.Follower
 }
 
-func (h *host) Look(all bool, open []cluster.Notice) notify.Sight {
+func (h *host) Look(all bool, open []cluster.Notice) notify.Observation {
 	m, err := h.member()
 	switch {
 	case errors.Is(err, nodekey.ErrSealed):
-		return notify.Sight{Found: []notify.Finding{finding(situation.Sealed(h.node.Name()), h.node.Name(), "")}}
+		return notify.Observation{Found: []notify.Finding{finding(situation.Sealed(h.node.Name()), h.node.Name(), "")}}
 	case err != nil:
-		return notify.Sight{}
+		return notify.Observation{}
 	case time.Since(h.since) < h.node.NotifyTiming().Settle: // it has not tried everything yet
 		open = knownRequests(m.State(), open)
 	}
