@@ -1,5 +1,5 @@
-// Package journal says, before a token is touched, which keys an import is about to put there, and after, which of them have
-// proved themselves. A node that stops in between finds in it what to sweep and what to go on with.
+// Package journal is the write-ahead log of imports. It records keys before they are written to a token, and again once they are
+// verified, so that a node can clean up and resume after a crash.
 package journal
 
 import (
@@ -29,7 +29,7 @@ type Head struct {
 type Key struct {
 	ID          string // CKA_ID, hexadecimal
 	Fingerprint string
-	Done        bool // it is on the token and has proved itself
+	Done        bool // it is on the token and verified
 }
 
 var (
@@ -65,7 +65,7 @@ func Open(s *store.Store, h Head) (*Journal, error) {
 	})
 }
 
-// Of is the journal of an import that has begun.
+// Of returns the journal of an import that has begun.
 func Of(s *store.Store, id string) *Journal { return &Journal{s, []byte(id)} }
 
 // Write stores keys by their index in the package, in one durable step.
@@ -85,12 +85,12 @@ func (j *Journal) Write(keys map[int]Key) error {
 	})
 }
 
-// Close ends an import: nothing of it is open any more.
+// Close deletes the journal of a finished import.
 func (j *Journal) Close() error {
 	return j.store.Update(store.Journal, func(journals *bbolt.Bucket) error { return journals.DeleteBucket(j.id) })
 }
 
-// Read reads the journal of one import; errAbsent when there is none.
+// Read reads the journal of one import. It returns store.ErrAbsent if there is none.
 func Read(s *store.Store, id string) (h Head, keys []Key, err error) {
 	err = s.View(func(tx *bbolt.Tx) error {
 		bucket := tx.Bucket(store.Journal).Bucket([]byte(id))
@@ -134,7 +134,7 @@ func Importing(s *store.Store, slot string) (bool, error) {
 	return false, err
 }
 
-// Unproved are the CKA_IDs of keys that were about to be made and have not proved themselves.
+// Unproved returns the CKA_IDs of the keys that were begun and not verified.
 func Unproved(keys []Key) [][]byte {
 	var ids [][]byte
 	for _, k := range keys {

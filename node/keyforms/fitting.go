@@ -7,11 +7,11 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// packageRoom is what the keys of a package may take. The rest is for what a restore adds, and for errors of the estimate.
+// packageRoom is the space for keys in a package. The rest allows for what a restore adds, and for errors of the estimate.
 const packageRoom = syncpkg.MaxBody * 3 / 4
 
-// Fitting returns how many of the first keys fit into one package with their certificates, and at least one if there is any. The
-// type of a key does not tell: an EC key under an ML-DSA chain takes 27 KiB.
+// Fitting returns how many of the first keys fit into one package with their certificates: at least one, if there are any. The key
+// type does not determine the size: an EC key under an ML-DSA chain takes 27 KiB.
 func (s *Shelf) Fitting(keys []hsm.Key) int {
 	room := packageRoom
 	for i, k := range keys {

@@ -1,9 +1,8 @@
-// Package keyforms says what a key on a token is in the replicated state and in packages, and what a key of a package is on a token.
+// Package keyforms converts keys between their forms on a token, in the replicated state and in packages.
 package keyforms
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"strings"
@@ -19,7 +18,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Held is what a listing means to a cluster of some protocol. The node's own keys are left out.
+// Held converts a listing to the replicated form of a protocol, by fingerprint. It omits the node's own keys.
 func Held(o hsm.Objects, protocol int) map[string]cluster.Held {
 	return new(Memo).Held(o, protocol)
 }
@@ -43,7 +42,8 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol int) cluster.Held {
 	h := cluster.Held{
 		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
-		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key), Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, unkept),
+		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key),
+		Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, unkept),
 	}
 	if protocol >= ProtocolStored {
 		h.Stored, h.Use = Stored(key, beside), KindOf(key, beside)
@@ -57,7 +57,7 @@ func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept, protocol i
 // protocolPackages is the first protocol of programs that read version 2 of packages.
 const protocolPackages = 3
 
-// Newer are the fingerprints of keys that need a version of packages which some program does not read.
+// Newer returns the fingerprints of the keys that need a package version which some node of this protocol cannot read.
 func Newer(o hsm.Objects, protocol int) map[string]bool {
 	if protocol >= cluster.ProtocolMLDSA {
 		return nil
@@ -71,18 +71,17 @@ func Newer(o hsm.Objects, protocol int) map[string]bool {
 	return newer
 }
 
-// Certs names certificates.
+// Certs returns the digests of certificates.
 func Certs(certs []hsm.Certificate) cluster.Certs {
 	var digests []string
 	for _, c := range certs {
-		sum := sha256.Sum256(c.DER)
-		digests = append(digests, hex.EncodeToString(sum[:]))
+		digests = append(digests, Digest(c.DER))
 	}
 	return cluster.NewCerts(digests)
 }
 
-// Fingerprint identifies a key on whichever token it is. A key whose public key or check value cannot
-// be had is identified by its names, and has an obstacle. Two different keys never have the same.
+// Fingerprint identifies a key on any token. A key whose public key or check value is unavailable is identified by its names, and
+// has an obstacle. Two different keys never have the same fingerprint.
 func Fingerprint(k hsm.Key) string {
 	if len(k.Public) > 0 || len(k.Check) > 0 {
 		return syncpkg.Key{Class: string(k.Class), Type: k.Type, Public: k.Public, Check: k.Check}.Fingerprint()
@@ -95,12 +94,12 @@ func Nameprint(k hsm.Key) string {
 	return cluster.Nameprint(string(k.Class), k.NameType(), hex.EncodeToString(k.ID), k.Label, k.Twin)
 }
 
-// Obstacle is why a key cannot be copied to other nodes, as obstacles.go has it; empty when it can.
+// Obstacle returns why a key cannot be copied to other nodes, as one of the obstacles of package coverage, or "".
 func Obstacle(k hsm.Key) string {
 	p := Packaged(k)
-	p.Wrapped = make([]byte, 40) // stands in for the blob, which is not made yet
+	p.Wrapped = make([]byte, 40) // a placeholder for the wrapped key
 	if k.Class == hsm.SecretKey && k.Bits > 0 {
-		p.Wrapped = make([]byte, (min(k.Bits/8, syncpkg.MaxWrapped)+7)/8*8+8) // as RFC 5649 has it
+		p.Wrapped = make([]byte, (min(k.Bits/8, syncpkg.MaxWrapped)+7)/8*8+8) // the size under RFC 5649
 	}
 	invalid := p.Validate()
 	switch {

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// DataName identifies a data object on whichever token it is, by all that it is called.
+// DataName identifies a data object on any token, by its application, object ID and label.
 func DataName(d hsm.Data) string {
 	return Digest(fmt.Appendf(nil, "%d/%d/%s%s%s", len(d.Application), len(d.ObjectID), d.Application, d.ObjectID, d.Label))
 }
@@ -23,7 +23,7 @@ func Digest(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// HeldData is what a listing means to the cluster.
+// HeldData converts the data objects of a listing to the replicated form.
 func HeldData(o hsm.Objects) map[string]cluster.Datum {
 	held := make(map[string]cluster.Datum, len(o.Data))
 	for _, d := range o.Data {
@@ -42,7 +42,7 @@ func HeldData(o hsm.Objects) map[string]cluster.Datum {
 	return held
 }
 
-// ListedData are as many data objects as the cluster lists. Those that it knows stay.
+// ListedData limits held to cluster.MaxData objects, preferring those that the cluster already knows.
 func ListedData(held, known map[string]cluster.Datum) map[string]cluster.Datum {
 	if len(held) <= cluster.MaxData {
 		return held
@@ -62,13 +62,13 @@ func ListedData(held, known map[string]cluster.Datum) map[string]cluster.Datum {
 	return listed
 }
 
-// Shown is a name of a data object, for people.
+// Shown sanitizes and shortens the name of a data object for display.
 func Shown(s string) string {
 	s = acts.Line(strings.ToValidUTF8(strings.TrimRight(s, "\x00"), "?"))
 	return strings.ToValidUTF8(s[:min(len(s), cluster.MaxDataName)], "") // a letter may be cut in two
 }
 
-// DataReport is what the cluster does not know yet of the data objects on a token, or that its module keeps none; nil when it knows all.
+// DataReport returns the unreported changes to a token's data objects, or nil. none says that its module cannot store any.
 func DataReport(data map[string]cluster.Datum, none bool, inv cluster.Inventory) *cluster.ReportData {
 	c := &cluster.ReportData{}
 	switch {
@@ -80,7 +80,7 @@ func DataReport(data map[string]cluster.Datum, none bool, inv cluster.Inventory)
 	return changes(c, data, inv.Objects(false))
 }
 
-// changes completes a report with what differs between a token and what the cluster knows of it; nil when nothing does.
+// changes fills c with the differences between a token and the replicated state. It returns nil if there are none.
 func changes(c *cluster.ReportData, found map[string]cluster.Datum, known cluster.Objects) *cluster.ReportData {
 	held := ListedData(found, known.Held)
 	c.Put = map[string]cluster.Datum{}

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"encoding/hex"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -31,7 +30,7 @@ func WithKept(o hsm.Objects, s *cluster.State, slot string) hsm.Objects {
 			continue
 		}
 		issuers = append(issuers, r.DER[1:]...)
-		if own := OwnCertificate(o, k); own != nil && SHA256(own) != r.Follows && !replaced(s, r.Key, own) { // it was written later, by Keyferry or another program
+		if own := OwnCertificate(o, k); own != nil && SHA256(own) != r.Follows && !replaced(s, r.Key, own) { // written later, by Keyferry or another program
 			continue
 		}
 		o.Certificates = slices.DeleteFunc(o.Certificates, func(c hsm.Certificate) bool { return bytes.Equal(c.ID, k.ID) })
@@ -67,11 +66,10 @@ func OwnCertificate(o hsm.Objects, k hsm.Key) []byte {
 	return nil
 }
 
-// SHA256 is the digest of a certificate, as records have it. It is empty for none.
+// SHA256 returns the digest of a certificate as records store it, or "" for nil.
 func SHA256(der []byte) string {
 	if der == nil {
 		return ""
 	}
-	sum := sha256.Sum256(der)
-	return hex.EncodeToString(sum[:])
+	return Digest(der)
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// KindOf is what a key is for, as its certificates say: cluster.UseCA or cluster.UseOCSP. Empty: something else, or it has none.
+// KindOf returns the purpose that a key's certificates state: cluster.UseCA, cluster.UseOCSP, or "" for any other or none.
 func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 	for _, c := range certs {
-		if !bytes.Equal(c.ID, k.ID) { // an authority above it
+		if !bytes.Equal(c.ID, k.ID) { // an issuer's certificate
 			continue
 		}
 		use, err := pubkey.UseOfCertificate(c.DER)
@@ -37,7 +37,7 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 func Undecided(o hsm.Objects) map[string]bool {
 	undecided := map[string]bool{}
 	for _, stored := range o.Certificates {
-		if bytes.Contains(stored.DER, basicConstraints) { // as in nearly all, which need no parsing then
+		if bytes.Contains(stored.DER, basicConstraints) { // true of nearly all, which avoids parsing them
 			continue
 		}
 		if c, err := certs.Parse(stored.DER); err == nil && c.OldRoot() {
@@ -60,7 +60,7 @@ func Stricter(a, b string) string {
 	return a
 }
 
-// StrictestKind is Stricter for the purpose that a copy of a key says, and those that it has in current and removed slots.
+// StrictestKind returns the strictest of kind and the purposes that the key has in current and removed slots.
 func StrictestKind(s *cluster.State, fingerprint, kind string) string {
 	for label := range s.Slots {
 		kind = Stricter(kind, s.KeyKind(label, fingerprint))
@@ -71,7 +71,7 @@ func StrictestKind(s *cluster.State, fingerprint, kind string) string {
 	return kind
 }
 
-// Kinds are what the keys of a package are for: by their certificates in it, and otherwise as the cluster knows.
+// Kinds returns the purposes of the keys of a package: from their certificates in it, or else from the replicated state.
 func Kinds(s *cluster.State, slot string, keys []syncpkg.Key) []string {
 	found := map[string]bool{}
 	for _, k := range keys {

@@ -9,8 +9,7 @@ import (
 	"github.com/keyferry/keyferry/internal/keys/reconcile"
 )
 
-// A Memo remembers what it computed from the last listing of a token, so that one new key among thousands is described
-// quickly. The zero value is ready to use.
+// A Memo caches the conversion of a token's last listing, so that one new key among thousands is cheap. The zero value is ready to use.
 type Memo struct {
 	certificates map[string]*parsed // by DER
 	keys         map[hsm.Ref]*described
@@ -21,7 +20,7 @@ type described struct {
 	held cluster.Held
 }
 
-// sources are all that heldOf depends on.
+// sources holds all inputs of heldOf.
 type sources struct {
 	key      hsm.Key
 	beside   []hsm.Certificate

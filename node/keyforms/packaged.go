@@ -16,13 +16,12 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// How keys are written into packages, and read from them.
-
-// Packaged is a key as packages describe it, without certificates and blob.
+// Packaged converts a key to the package form, without certificates and key material.
 func Packaged(k hsm.Key) syncpkg.Key {
 	p := syncpkg.Key{
 		Class: string(k.Class), Type: k.Type, Bits: k.Bits, Public: k.Public, Check: k.Check,
-		Usage: sortedNames(k.Usage), Mechanisms: k.Mechanisms, Sensitive: k.Sensitive, Extractable: k.Extractable, Rules: k.Rules.Names(), StartDate: coverage.Day(k.Start), EndDate: coverage.Day(k.End),
+		Usage: sortedNames(k.Usage), Mechanisms: k.Mechanisms, Sensitive: k.Sensitive, Extractable: k.Extractable, Rules: k.Rules.Names(),
+		StartDate: coverage.Day(k.Start), EndDate: coverage.Day(k.End),
 	}
 	p.ID, p.Label, p.Exact = namesIn(k.ID, k.Label)
 	if k.Class == hsm.PrivateKey {
@@ -34,17 +33,18 @@ func Packaged(k hsm.Key) syncpkg.Key {
 	return p
 }
 
-// packagedPublic describes the public key object of a key. What it has in common with the key is not said again.
+// packagedPublic describes the public key object of a key, omitting the names if they equal the key's.
 func packagedPublic(k hsm.Key) *syncpkg.PublicObject {
 	s := k.PublicStored
-	p := &syncpkg.PublicObject{Usage: sortedNames(k.PublicUsage), Subject: s.Subject, StartDate: coverage.Day(s.Start), EndDate: coverage.Day(s.End), Rules: s.Rules.Names()}
+	p := &syncpkg.PublicObject{Usage: sortedNames(k.PublicUsage), Subject: s.Subject,
+		StartDate: coverage.Day(s.Start), EndDate: coverage.Day(s.End), Rules: s.Rules.Names()}
 	if !bytes.Equal(s.ID, k.ID) || s.Label != k.Label {
 		p.Exact = &syncpkg.Names{ID: hex.EncodeToString(s.ID), Label: []byte(s.Label)}
 	}
 	return p
 }
 
-// namesIn are the names of an object in a package: as people read them, and exactly where that is not the same.
+// namesIn returns an object's ID and label for a package, and the exact names if those had to be altered.
 func namesIn(id []byte, label string) (string, string, *syncpkg.Names) {
 	if syncpkg.IsLabel(label) && len(id) <= syncpkg.MaxID {
 		return hex.EncodeToString(id), label, nil
@@ -56,7 +56,7 @@ func namesIn(id []byte, label string) (string, string, *syncpkg.Names) {
 	return hex.EncodeToString(id[:min(len(id), syncpkg.MaxID)]), shown, &syncpkg.Names{ID: hex.EncodeToString(id), Label: []byte(label)}
 }
 
-// Names are the names of an object from a package.
+// Names decodes the ID and label of an object in a package.
 func Names(id, label string, exact *syncpkg.Names) ([]byte, string, error) {
 	if exact != nil {
 		id, label = exact.ID, string(exact.Label)
@@ -71,8 +71,8 @@ func sortedNames(u hsm.Usage) []string {
 	return names
 }
 
-// Known is a key as programs of a protocol know it: an earlier one has no word for CKA_VERIFY_RECOVER of public keys, which
-// most of them have, and would refuse the key for it. Nor does it list a public key object with an ID of its own.
+// Known returns a key as nodes of a protocol understand it. Earlier ones would refuse CKA_VERIFY_RECOVER, which most public keys
+// have, and do not list a public key object with its own ID.
 func Known(k hsm.Key, protocol int) hsm.Key {
 	if id := k.PublicStored.ID; k.PublicObject && !bytes.Equal(id, k.ID) && (protocol < reconcile.Protocol || identity.IsOwn(id) || len(id) > hsm.MaxName) {
 		k.PublicObject, k.PublicUsage, k.PublicStored = false, 0, hsm.Stored{}
@@ -96,7 +96,7 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *Shelf) (syncpkg.Key, error) {
 	}
 	p := Packaged(Known(k, certs.protocol))
 	p.Wrapped = w.Blob
-	if p.Type == syncpkg.TypeAES && p.Bits == 0 { // the token does not tell; RFC 5649 adds eight bytes
+	if p.Type == syncpkg.TypeAES && p.Bits == 0 { // the token does not report it; RFC 5649 adds eight bytes
 		p.Bits = 8 * (len(w.Blob) - 8)
 	}
 	p.Certificates = certs.Packaged(k)
@@ -118,7 +118,7 @@ func (s *Shelf) Packaged(k hsm.Key) []syncpkg.Certificate {
 	return list
 }
 
-// Label is what a key is called: its label or, as Java has it, that of its certificate.
+// Label returns a key's label or, as Java does, that of its certificate.
 func Label(k syncpkg.Key) string {
 	if k.Label == "" && len(k.Certificates) > 0 {
 		return k.Certificates[0].Label
@@ -130,7 +130,7 @@ func Kind(k syncpkg.Key) string {
 	return hsm.Key{Type: k.Type, Curve: k.Curve, Bits: k.Bits}.Kind()
 }
 
-// Incoming is a key of a package as the HSM takes it.
+// Incoming converts a key of a package for import into an HSM.
 func Incoming(k syncpkg.Key) (hsm.Incoming, error) {
 	in := hsm.Incoming{Blob: k.Wrapped, Key: hsm.Key{
 		Class: hsm.Class(k.Class), Type: k.Type, Bits: k.Bits, Curve: k.Curve, Params: k.Params, Public: k.Public, Check: k.Check,
@@ -178,7 +178,7 @@ func incomingPublic(k *hsm.Key, p *syncpkg.PublicObject) error {
 	return errors.Join(errs[:]...)
 }
 
-// date reads a date of a package; there may be none.
+// date parses an optional date.
 func date(s string) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil

@@ -15,22 +15,19 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// What programs find a key by is stored with it: its names, its public key object, its certificates, and those of the
-// authorities that issued them. A token's certificates are asked for again and again, so they are sorted once.
-
-// ProtocolStored is the first protocol in which all of that follows from node to node.
+// ProtocolStored is the first protocol that synchronizes a key's names, public key object, certificates and issuers.
 const ProtocolStored = 3
 
-// A Shelf is the certificates of a token.
+// A Shelf indexes the certificates of a token, which are looked up repeatedly.
 type Shelf struct {
 	protocol  int
 	byID      map[string][]hsm.Certificate
-	bySubject map[string][]hsm.Certificate // nil where authorities are left out
+	bySubject map[string][]hsm.Certificate // nil if issuers are omitted
 	keys      map[string]bool              // public keys of the private keys on the token
 	parsed    map[string]*parsed           // by DER
 }
 
-// parsed is what a shelf needs of a certificate. What cannot be read is empty.
+// parsed holds the indexed fields of a certificate. Unreadable ones are empty.
 type parsed struct {
 	public, subject, issuer string
 	root                    bool
@@ -45,7 +42,7 @@ func parse(der []byte) *parsed {
 	return p
 }
 
-// NewShelf sorts the certificates of a token. Programs of an earlier protocol take no authorities.
+// NewShelf indexes the certificates of a token. Before ProtocolStored it omits issuers.
 func NewShelf(o hsm.Objects, protocol int) *Shelf { return newShelf(o, protocol, nil) }
 
 // newShelf is NewShelf with certificates that were parsed before.
@@ -103,7 +100,7 @@ func (s *Shelf) Of(k hsm.Key) []hsm.Certificate {
 	return list
 }
 
-// astray returns, by public key, the certificates of keys that have an ID which no key has.
+// astray returns, by public key, the certificates of the token's keys that are stored under an ID which no key has.
 func (s *Shelf) astray(o hsm.Objects) map[string][]hsm.Certificate {
 	if s.protocol < reconcile.Protocol || len(o.Certificates) == 0 {
 		return nil
@@ -120,8 +117,8 @@ func (s *Shelf) astray(o hsm.Objects) map[string][]hsm.Certificate {
 	return list
 }
 
-// Stored is a digest of what is stored with a key. Two nodes with the same one have all of it under the same names.
-// Authorities are left out: keys share them, so one that arrives with another key would seem to be a change to this one.
+// Stored returns a digest of a key's names, public key object and certificates, for comparison between nodes. It omits issuers: keys
+// share them, so one that arrives with another key would look like a change to this one.
 func Stored(k hsm.Key, certs []hsm.Certificate) string {
 	var lines []string
 	for _, c := range certs {

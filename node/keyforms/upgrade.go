@@ -7,8 +7,7 @@ import (
 	"github.com/keyferry/keyferry/pubkey"
 )
 
-// ObstacleIn is Obstacle in a cluster of some protocol, for backups and escrow: an older program could not read anything that is in
-// one package with an ML-DSA key.
+// ObstacleIn is Obstacle for backups and escrow under a protocol: an older node cannot read any package with an ML-DSA key.
 func ObstacleIn(k hsm.Key, protocol int) string {
 	why := Obstacle(k)
 	if why == "" && tooNew(k, protocol) {
@@ -21,7 +20,7 @@ func tooNew(k hsm.Key, protocol int) bool {
 	return protocol < cluster.ProtocolMLDSA && pubkey.IsMLDSA(k.Type)
 }
 
-// Formerly returns, by fingerprint, the fingerprints that identified ML-DSA keys have in programs that know only their names.
+// Formerly maps the fingerprints of ML-DSA keys to those that older versions, which know only their names, give them.
 func Formerly(o hsm.Objects) map[string]string {
 	type names struct{ id, label string }
 	twins := map[names]int{}

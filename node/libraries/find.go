@@ -13,7 +13,7 @@ import (
 	"syscall"
 )
 
-// places are where packages and makers install their libraries.
+// places lists where packages and vendors install their libraries.
 var places = []string{
 	"/usr/lib/pkcs11/*.so", "/usr/lib/*/pkcs11/*.so", "/usr/lib64/pkcs11/*.so", "/usr/local/lib/pkcs11/*.so",
 	"/usr/lib/softhsm/*.so", "/usr/lib/*/softhsm/*.so", "/usr/lib/*/opencryptoki/libopencryptoki.so",
@@ -24,17 +24,16 @@ var places = []string{
 	"/usr/local/primus/lib/libprimusP11.so",
 }
 
-// kits are where p11-kit has files that name libraries.
+// kits lists the module files of p11-kit.
 var kits = []string{"/usr/share/p11-kit/modules/*.module", "/etc/pkcs11/modules/*.module"}
 
-// relatives are where the libraries are that p11-kit's files name without a directory.
+// relatives lists the directories for relative paths in those files.
 var relatives = []string{"/usr/lib/*/pkcs11", "/usr/lib/pkcs11", "/usr/lib64/pkcs11"}
 
-// noHSM are parts of the names of libraries that stand before others, or have no keys.
+// noHSM lists name fragments of libraries that are proxies, or have no keys.
 var noHSM = []string{"p11-kit", "pkcs11-spy", "gnome-keyring", "onepin-", "keyferry-pkcs11"}
 
-// Find lists the libraries that root has put into the configuration, and those that are installed in the usual places. Tests say
-// whose files count as root's.
+// Find lists the libraries in the configuration and in the usual places. owner is a user ID that tests trust like root.
 func Find(listed []Listed, owner int) []Library {
 	var list []Library
 	for _, l := range listed {
@@ -80,7 +79,7 @@ func all(patterns []string) (paths []string) {
 	return paths
 }
 
-// kitModules are the libraries that p11-kit's files name.
+// kitModules returns the libraries that p11-kit's files name.
 func kitModules() (paths []string) {
 	for _, file := range all(kits) {
 		f, err := os.Open(file)
@@ -104,11 +103,10 @@ func kitModules() (paths []string) {
 	return paths
 }
 
-// mostLinks is how many links one path may have.
 const mostLinks = 40
 
-// trusted reports why somebody else than root could change a library: its file, or a directory or link on the way to it. owner is
-// whose files count as root's in tests.
+// trusted returns an error if anyone but root could change a library: its file, or a directory or link on its path. owner is a user
+// ID that tests trust like root.
 func trusted(path string, owner uint32) error {
 	at, rest, links := "/", strings.Split(filepath.Clean(path), "/"), 0
 	if !filepath.IsAbs(path) {
@@ -138,7 +136,7 @@ func trusted(path string, owner uint32) error {
 			}
 			rest = append(strings.Split(filepath.Clean(target), "/"), rest...)
 			continue
-		case mode.Perm()&0o022 != 0 && !(mode.IsDir() && mode&fs.ModeSticky != 0): // where nobody replaces what is another's
+		case mode.Perm()&0o022 != 0 && !(mode.IsDir() && mode&fs.ModeSticky != 0): // in a sticky directory, users cannot replace others' files
 			return fmt.Errorf("%s is writable for others than root: remove that permission first", next)
 		case len(rest) == 0 && !mode.IsRegular():
 			return fmt.Errorf("%s is not a file", path)

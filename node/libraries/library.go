@@ -1,4 +1,4 @@
-// Package libraries is the PKCS#11 libraries that root has installed on a node, of which people register modules in the console.
+// Package libraries finds the PKCS#11 libraries that root has installed on a node, which users can register as modules.
 package libraries
 
 import (
@@ -13,8 +13,7 @@ import (
 	"unicode"
 )
 
-// A Library is one that root has installed or listed. Loading it runs code, so nobody else says which there are, and a browser
-// only chooses one by its ID.
+// A Library is a PKCS#11 library that root has installed or listed. Loading it runs code, so a browser can only choose one by its ID.
 type Library struct {
 	ID      string    `json:"id"` // its name in the configuration, or its path
 	Path    string    `json:"path"`
@@ -26,7 +25,7 @@ type Library struct {
 	file     func(values map[string]string) (env, text string)
 }
 
-// A Setting is what a library has to be told by people.
+// A Setting is a value that users must supply for a library.
 type Setting struct {
 	Name     string `json:"name"`
 	Label    string `json:"label"`
@@ -38,13 +37,13 @@ type Setting struct {
 	env  bool // it goes into the environment
 }
 
-// A Listed library is one of the node's configuration.
+// A Listed is a library in the node's configuration.
 type Listed struct {
 	Name     string
 	Path     string
 	Env      map[string]string
 	InitArgs string
-	Ask      []string // variables of the environment that people enter in the console
+	Ask      []string // environment variables that users enter in the console
 }
 
 func (l Listed) library() Library {
@@ -75,14 +74,15 @@ func netHSM(v map[string]string) (env, text string) {
 	if v["fingerprint"] != "" {
 		instance["sha256_fingerprints"] = []string{v["fingerprint"]}
 	}
-	b, _ := json.Marshal(map[string]any{"slots": []any{map[string]any{"label": "NetHSM", "operator": map[string]any{"username": v["user"]}, "instances": []any{instance}, "timeout_seconds": 10}}})
+	slot := map[string]any{"label": "NetHSM", "operator": map[string]any{"username": v["user"]}, "instances": []any{instance}, "timeout_seconds": 10}
+	b, _ := json.Marshal(map[string]any{"slots": []any{slot}})
 	return "P11NETHSM_CONFIG_FILE", string(b)
 }
 
-// maxValue bounds what somebody enters.
+// maxValue bounds the length of a setting.
 const maxValue = 1000
 
-// Check tells which of the values that somebody has entered is wrong.
+// Check validates the values for a library's settings.
 func (l Library) Check(values map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if !slices.ContainsFunc(l.Asks, func(s Setting) bool { return s.Name == name }) {
@@ -118,8 +118,7 @@ func (s Setting) check(v string) error {
 	return nil
 }
 
-// Run is how the library runs with these values: variables of its environment that may be secret, and files of which only the name is
-// there.
+// Run converts settings to environment variables, which may be secret, and to files by the variable that names them.
 func (l Library) Run(values map[string]string) (secrets map[string]string, files map[string][]byte) {
 	secrets = map[string]string{}
 	for _, s := range l.Asks {

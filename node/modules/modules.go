@@ -1,4 +1,4 @@
-// Package modules has the PKCS#11 modules of a node: what is on them, what they can do, and how their tokens exchange keys.
+// Package modules manages the PKCS#11 modules of a node: their registration, tokens, self-tests and wrapping capabilities.
 package modules
 
 import (
@@ -19,10 +19,10 @@ type Modules struct {
 
 	registering sync.Mutex // one change of the registered modules at a time
 
-	Untested chan struct{} // has something while a token waits for its self-test
+	Untested chan struct{} // signaled when a token waits for its self-test
 }
 
-// Around is what the modules need of the rest of the node.
+// Around holds the dependencies of Modules on the rest of the node.
 type Around struct {
 	All      func() []*hsm.Module
 	Module   func(name string) (*hsm.Module, error)
@@ -33,7 +33,7 @@ type Around struct {
 
 	Configured []Entry // modules of the configuration: name and library
 	Registry   *Registry
-	Changed    func() // other nodes have to be told of the HSMs here
+	Changed    func() // notifies other nodes that the HSMs here have changed
 
 	SelfTest func(library string, test func() ([]hsm.Ability, error)) ([]hsm.Ability, error) // see node.Config; may be nil
 }
@@ -60,22 +60,20 @@ func New(h *acts.Host, around Around) *Modules {
 	return &Modules{h: h, around: around, Untested: make(chan struct{}, 1)}
 }
 
-// Health is whether a module runs.
+// Health is the running state of a module.
 type Health struct {
 	Up    bool
 	Err   error // why not
 	Since time.Time
 }
 
-// Reload restarts a module, once no call is running in it. Tokens that other programs have made since
-// its last start become visible by that (PKCS#11 fixes the list of slots at C_Initialize). Slots that are
-// open are open again afterwards.
+// Reload restarts a module once no call is running in it, which reveals the tokens that other programs have created (PKCS#11 fixes
+// the list of slots at C_Initialize). Open slots are reopened.
 func (m *Modules) Reload(ctx context.Context, actor cluster.Actor, module string) error {
 	mod, err := m.around.Module(module)
 	if err != nil {
 		return acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: err.Error()})
 	}
-	return m.h.Acts.DoLocally(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.reload", Object: "module/" + module, Detail: "node " + m.h.Name()}, func() error {
-		return mod.Restart(ctx)
-	})
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.reload", Object: "module/" + module, Detail: "node " + m.h.Name()}
+	return m.h.Acts.DoLocally(ctx, act, func() error { return mod.Restart(ctx) })
 }

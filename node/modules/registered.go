@@ -20,10 +20,8 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// Modules that people register in the console, besides those of the configuration. Root says by what it has installed which there can be.
-
-// A registration is the record of such a module. What its library was told cannot be changed: a service at another address would be
-// sent the codes of its tokens.
+// A registration is the record of a module that was registered in the console, from the libraries that root has installed. Its
+// settings cannot be changed: a service at another address would be sent the codes of its tokens.
 type registration struct {
 	Name     string
 	Nickname string
@@ -36,7 +34,7 @@ type registration struct {
 
 func (r *registration) sealedName() string { return "settings of module " + r.Name }
 
-// A Entry is one module of this node as administrators see it.
+// An Entry is one module of this node as administrators see it.
 type Entry struct {
 	Name       string    `json:"name"`
 	Nickname   string    `json:"nickname,omitempty"`
@@ -49,7 +47,7 @@ type Entry struct {
 	Time       time.Time `json:"time,omitzero"`
 }
 
-// A NewEntry is what people say of a module.
+// A NewEntry specifies a module to register.
 type NewEntry struct {
 	Library  string            `json:"library"`            // the ID of a library that is installed on this node
 	Nickname string            `json:"nickname"`           // the display name, up to 60 characters; required
@@ -57,10 +55,10 @@ type NewEntry struct {
 	Settings map[string]string `json:"settings,omitempty"` // values for the settings that the library lists, by name
 }
 
-// mostRegistered bounds how many modules people register: each is a process.
+// mostRegistered bounds the registered modules: each is a process.
 const mostRegistered = 20
 
-// A Registry starts the modules that people have registered. It works before the node belongs to a cluster.
+// A Registry starts the registered modules. It works before the node belongs to a cluster.
 type Registry struct {
 	Node      string // its name
 	Store     *store.Store
@@ -74,7 +72,7 @@ type Registry struct {
 	Drop    func(name string)                                                          // ends it
 }
 
-// A Sealer seals what is stored, with the key of the node.
+// A Sealer encrypts stored secrets with the node key.
 type Sealer interface {
 	Seal(name string, plain []byte) ([]byte, error)
 	Open(name string, sealed []byte) ([]byte, error)
@@ -84,7 +82,8 @@ func (g *Registry) library(id string) (libraries.Library, error) {
 	list := g.Installed()
 	i := slices.IndexFunc(list, func(l libraries.Library) bool { return l.ID == id })
 	if i < 0 {
-		return libraries.Library{}, acts.Refuse("%q is not a PKCS#11 library that is installed on node %s: install it, or have root add it to the configuration as [[library]]", id, g.Node)
+		return libraries.Library{}, acts.Refuse("%q is not a PKCS#11 library that is installed on node %s: "+
+			"install it, or have root add it to the configuration as [[library]]", id, g.Node)
 	}
 	if list[i].Problem != "" {
 		return libraries.Library{}, acts.Refuse("this library cannot be used: %s", list[i].Problem)
@@ -92,7 +91,7 @@ func (g *Registry) library(id string) (libraries.Library, error) {
 	return list[i], nil
 }
 
-// StartAll starts the modules that people have registered. They need the node key, so a sealed node starts them later.
+// StartAll starts the registered modules. They need the node key, so a sealed node starts them later.
 func (g *Registry) StartAll() {
 	records, err := store.All[registration](g.Store, store.Registered)
 	if err != nil {
@@ -119,7 +118,6 @@ func (g *Registry) Runs(name string) bool {
 	return slices.ContainsFunc(g.Running(), func(m *hsm.Module) bool { return m.Name() == name })
 }
 
-// start starts a registered module and keeps it.
 func (g *Registry) start(r registration) error {
 	c, err := g.configOf(r)
 	if err != nil {
@@ -129,7 +127,7 @@ func (g *Registry) start(r registration) error {
 	return nil
 }
 
-// configOf is how a registered module runs.
+// configOf returns the configuration of a registered module.
 func (g *Registry) configOf(r registration) (hsm.Config, error) {
 	lib, err := g.library(r.Library)
 	if err != nil {
@@ -170,7 +168,8 @@ func (m *Modules) Entries() []Entry {
 		m.h.Log.Error("the registered modules cannot be read", "error", err)
 	}
 	for _, r := range records {
-		e := Entry{Name: r.Name, Nickname: r.Nickname, Library: r.Library, Disabled: r.Disabled, Problem: problem(r.Name), Slots: m.slotsOf(r.Name), By: r.By, Time: r.Time}
+		e := Entry{Name: r.Name, Nickname: r.Nickname, Library: r.Library, Disabled: r.Disabled,
+			Problem: problem(r.Name), Slots: m.slotsOf(r.Name), By: r.By, Time: r.Time}
 		if !r.Disabled && !m.around.Registry.Runs(r.Name) {
 			if _, err := m.around.Registry.configOf(r); err != nil {
 				e.Problem = err.Error()
@@ -215,7 +214,9 @@ func (m *Modules) Register(ctx context.Context, actor cluster.Actor, q NewEntry)
 	if r.Settings, err = m.around.Registry.Sealer.Seal(r.sealedName(), plain); err != nil {
 		return Entry{}, err
 	}
-	err = m.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.register", Object: "module/" + r.Name, Detail: "node " + m.h.Name() + ", library " + lib.Path}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.register", Object: "module/" + r.Name,
+		Detail: "node " + m.h.Name() + ", library " + lib.Path}
+	err = m.h.Acts.Do(ctx, act, func() error {
 		if err := m.tryModule(ctx, r); err != nil {
 			return err
 		}
@@ -230,7 +231,7 @@ func (m *Modules) Register(ctx context.Context, actor cluster.Actor, q NewEntry)
 	return m.entry(r.Name)
 }
 
-// tryTime is how long a library may take until it answers for the first time.
+// tryTime bounds the wait for a library's first answer.
 const tryTime = 30 * time.Second
 
 // tryModule starts a module once, in a process of its own, to see whether it works.
@@ -239,7 +240,7 @@ func (m *Modules) tryModule(ctx context.Context, r registration) error {
 	if err != nil {
 		return err
 	}
-	var first error // why it did not start: later ones speak of that
+	var first error // the cause; later errors only follow from it
 	c.Patience, c.Written = tryTime, nil
 	c.Changed = func(e hsm.Event) { first = cmp.Or(first, e.Err) }
 	mod := hsm.Start(c)
@@ -302,7 +303,7 @@ func checkNickname(s string) error {
 	return nil
 }
 
-// nameFrom makes a name of a nickname: "Luna, rack 2" is luna-rack-2.
+// nameFrom derives a name from a nickname: "Luna, rack 2" becomes luna-rack-2.
 func nameFrom(nickname string) string {
 	parts := strings.FieldsFunc(strings.ToLower(nickname), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
 	name := strings.Join(parts, "-")
@@ -317,7 +318,7 @@ func (m *Modules) entry(name string) (Entry, error) {
 	return Entry{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: fmt.Sprintf("there is no PKCS#11 module %q on node %s", name, m.h.Name())})
 }
 
-// registered finds the record of a module that people may change.
+// registered returns the record of a registered module. It refuses one from the configuration.
 func (m *Modules) registered(name string) (registration, error) {
 	r, err := store.Get[registration](m.h.Store, store.Registered, name)
 	if !errors.Is(err, store.ErrAbsent) {
@@ -330,7 +331,7 @@ func (m *Modules) registered(name string) (registration, error) {
 	return r, err
 }
 
-// A Changes is what people change of a registered module.
+// A Changes holds changes to a registered module.
 type Changes struct {
 	Nickname *string `json:"nickname,omitempty"` // the display name, up to 60 characters
 	Disabled *bool   `json:"disabled,omitempty"` // whether the module is disabled, which closes its slots; unchanged by default
@@ -358,7 +359,8 @@ func (m *Modules) Change(ctx context.Context, actor cluster.Actor, name string, 
 		r.Disabled = *q.Disabled
 		detail = append(detail, map[bool]string{true: "disabled", false: "enabled"}[r.Disabled])
 	}
-	err = m.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.change", Object: "module/" + name, Detail: strings.Join(detail, ", ")}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.change", Object: "module/" + name, Detail: strings.Join(detail, ", ")}
+	err = m.h.Acts.Do(ctx, act, func() error {
 		if !r.Disabled && !m.around.Registry.Runs(name) {
 			if err := m.tryModule(ctx, r); err != nil {
 				return err
@@ -382,10 +384,10 @@ func (m *Modules) Change(ctx context.Context, actor cluster.Actor, name string, 
 	return m.entry(name)
 }
 
-// closed has the slots of a module that was ended say why they do not work.
+// closed marks the slots of a stopped module as down, with the reason.
 func (m *Modules) closed(module string, why error) {
 	for _, s := range m.around.Slots.Here() {
-		if s.Module == module { // what was logged in is not any more
+		if s.Module == module { // its login is gone
 			m.around.Slots.ModuleChanged(module, hsm.Event{Serial: s.Serial, Err: why})
 		}
 	}
@@ -400,12 +402,14 @@ func (m *Modules) Remove(ctx context.Context, actor cluster.Actor, name string) 
 	if _, err := m.registered(name); err != nil {
 		return err
 	}
-	return m.h.Acts.Do(ctx, acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.remove", Object: "module/" + name, Detail: "node " + m.h.Name()}, func() error {
+	act := acts.Act{Actor: actor, Permission: cluster.MayManageSlots, Name: "module.remove", Object: "module/" + name, Detail: "node " + m.h.Name()}
+	return m.h.Acts.Do(ctx, act, func() error {
 		if used := m.slotsOf(name); len(used) > 0 {
 			return acts.Refuse("slots on node %s use module %s: %s. Remove them from this node first, or disable the module", m.h.Name(), name, strings.Join(used, ", "))
 		}
 		if m.around.Slots.KeepsCodesOf(name) {
-			return acts.Refuse("only node %s knows the codes of tokens in module %s whose slots were removed, and nobody could open them any more: disable the module instead", m.h.Name(), name)
+			return acts.Refuse("only node %s knows the codes of tokens in module %s whose slots were removed, "+
+				"and nobody could open them any more: disable the module instead", m.h.Name(), name)
 		}
 		if err := m.h.Store.Drop(store.Registered, name); err != nil {
 			return err

@@ -12,8 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// A selfTested is the stored result of a self-test: of a module, and of each token whose maker lets an administrator decide what
-// it does.
+// A selfTested is the stored result of a self-test: one per module, and one per token if administrators can configure tokens.
 type selfTested struct {
 	Version   string
 	Abilities []hsm.Ability
@@ -21,22 +20,22 @@ type selfTested struct {
 	Maker     string // hsm.Maker.Name
 }
 
-// limited reports whether private keys can travel in one direction only, or not at all.
+// limited reports whether private keys can be copied in one direction only, or not at all.
 func (t selfTested) limited() bool {
 	return hsm.Travels(t.Abilities, hsm.OnlySend) != "" || hsm.Travels(t.Abilities, hsm.OnlyReceive) != ""
 }
 
-// testAgain is how long the result of a self-test counts where an administrator may change it.
+// testAgain is the validity of a result that an administrator's policy may change.
 const testAgain = 24 * time.Hour
 
-// Test tests each module once per version of its library, on a token that is open. Tokens of HSMs with policies are tested
-// each, again once a day, and where something does not work also after each start of the module and opening of the slot.
+// Test tests each module once per library version, on an open token. On HSMs with policies it tests each token daily, and a limited
+// one also after each start of the module and opening of the slot.
 func (m *Modules) Test(ctx context.Context) {
 	health, here := m.around.Health(), m.around.Slots.Here()
 	for _, mod := range m.around.All() {
 		info, err := mod.Info(ctx)
 		if err == nil {
-			_, err = mod.Lacks(ctx, "C_SetPIN") // pages do not wait for that
+			_, err = mod.Lacks(ctx, "C_SetPIN") // cached now, so that pages need not wait
 		}
 		if err != nil {
 			continue
@@ -61,7 +60,7 @@ func (m *Modules) Test(ctx context.Context) {
 	}
 }
 
-// toTest is a result without abilities for a module, and whether one of its tokens is like the other.
+// toTest returns an empty result for a module, and whether all its tokens behave alike.
 func (m *Modules) toTest(info hsm.Info) (rec selfTested, uniform bool) {
 	rec.Version = fmt.Sprintf("%s %s %s", info.Manufacturer, info.Version, m.around.Version)
 	profile := hsm.ProfileOf(info)
@@ -76,10 +75,10 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// tokenTest is where the result of a token is stored.
+// tokenTest returns the store key for the result of a token.
 func tokenTest(module, serial string) string { return module + "/" + serial }
 
-// due reports whether a token is tested again that was opened at a time; zero: nothing changes what it does.
+// due reports whether a token needs another test. opened is zero if its abilities cannot change.
 func (t selfTested) due(opened time.Time) bool {
 	return !opened.IsZero() && (time.Since(t.Time) > testAgain || t.limited() && opened.After(t.Time))
 }
@@ -97,7 +96,7 @@ func (m *Modules) testToken(ctx context.Context, mod *hsm.Module, serial string,
 		if old.Version != "" {
 			return
 		}
-		rec.Abilities, rec.Time = nil, time.Time{} // until it ends, the token counts as one that can do all
+		rec.Abilities, rec.Time = nil, time.Time{} // until a test completes, assume that the token can do everything
 	}
 	m.storeTest(mod.Name(), rec, names...)
 }
@@ -128,11 +127,11 @@ type KeyLimit struct {
 	Module string `json:"module"`
 	Way    string `json:"way"` // what does not work: hsm.OnlySend or hsm.OnlyReceive
 	Why    string `json:"why"`
-	Remedy string `json:"remedy,omitempty"` // what the maker documents about it
+	Remedy string `json:"remedy,omitempty"` // the vendor's documented remedy
 	Fixed  bool   `json:"fixed,omitempty"`  // no setting of the device changes it
 }
 
-// KeyLimits are what the self-tests have found on the tokens of this node's slots.
+// KeyLimits returns the limits that self-tests have found on the tokens of this node's slots.
 func (m *Modules) KeyLimits() []KeyLimit {
 	var limits []KeyLimit
 	for _, s := range m.around.Slots.Here() {
@@ -143,7 +142,7 @@ func (m *Modules) KeyLimits() []KeyLimit {
 	return limits
 }
 
-// testOf is the result for a token, or for its module where all its tokens are alike.
+// testOf returns the result for a token, or else for its module.
 func (m *Modules) testOf(module, serial string) (selfTested, error) {
 	t, err := store.Get[selfTested](m.h.Store, store.Modules, tokenTest(module, serial))
 	if err != nil {
@@ -152,7 +151,6 @@ func (m *Modules) testOf(module, serial string) (selfTested, error) {
 	return t, err
 }
 
-// keyLimits are what a result says about the token of a slot.
 func (t selfTested) keyLimits(s slots.View) (limits []KeyLimit) {
 	maker := hsm.ProfileNamed(t.Maker)
 	for _, way := range []struct{ way, remedy string }{{hsm.OnlySend, maker.Send}, {hsm.OnlyReceive, maker.Receive}} {

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// A SlotTest is what the HSM lets the keys of a slot here do, as its self-test has found.
+// A SlotTest is the result of the self-test of a slot's token on this node.
 type SlotTest struct {
 	Slot      string        `json:"slot"`
 	Node      string        `json:"node"`
@@ -19,7 +19,7 @@ type SlotTest struct {
 	Limits    []KeyLimit    `json:"limits"`
 }
 
-// SlotTest is the last result for the token of a slot here.
+// SlotTest returns the last result for the token of a slot on this node.
 func (m *Modules) SlotTest(label string) (SlotTest, error) {
 	here, err := m.around.Slots.One(label)
 	if err != nil {
@@ -32,8 +32,8 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 	return v, nil
 }
 
-// TestSlot tests the token of a slot again now, as after an administrator has changed a policy of the HSM. Its module is restarted
-// first: some notice a changed policy only then, and keys that the old one kept are tried again.
+// TestSlot tests the token of a slot now, for example after a policy of the HSM has changed. It restarts the module first: some
+// notice a new policy only then, and keys that the old one blocked are tried again.
 func (m *Modules) TestSlot(ctx context.Context, actor cluster.Actor, label string) (SlotTest, error) {
 	here, err := m.around.Slots.One(label)
 	if err != nil {

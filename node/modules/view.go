@@ -35,18 +35,18 @@ type TokenView struct {
 	Same cluster.List[string] `json:"same_token,omitzero"` // other nodes that see it, too
 }
 
-// What a token is used for.
+// Uses of a token.
 const (
 	UseAdmin = "admin"      // holds the node's identity
 	UseSlot  = "slot"       // belongs to a slot
-	UseNone  = "unassigned" // was made by another program; it can be taken into a slot
+	UseNone  = "unassigned" // created by another program; a slot can adopt it
 	UseFree  = "free"       // not initialized
 )
 
 // Overview describes the modules of this node.
 func (m *Modules) Overview(ctx context.Context) []View { return m.List(ctx, true) }
 
-// List is Overview. With now it has tokens that modules do not show yet, which costs a process.
+// List is Overview. With now, it includes tokens that modules do not show yet, which costs a process.
 func (m *Modules) List(ctx context.Context, now bool) []View {
 	health := m.around.Health()
 	slots := m.around.Slots.Here()
@@ -80,12 +80,11 @@ func (m *Modules) List(ctx context.Context, now bool) []View {
 	return views
 }
 
-// newcomers are tokens that other programs have created since a module was started. It does not show them yet, and is restarted
-// when one is taken into a slot.
+// newcomers returns the tokens that other programs have created since a module started. It restarts when a slot adopts one.
 func newcomers(ctx context.Context, mod *hsm.Module, known []hsm.TokenInfo) []hsm.TokenInfo {
 	now, err := mod.Fresh(ctx)
 	if err != nil {
-		return nil // what is known is shown all the same
+		return nil // still show the known tokens
 	}
 	return slices.DeleteFunc(slices.Clone(now.Tokens), func(t hsm.TokenInfo) bool {
 		return !t.Initialized || slices.ContainsFunc(known, func(k hsm.TokenInfo) bool { return k.Number == t.Number && k.Label == t.Label })
@@ -112,7 +111,8 @@ func (m *Modules) tokenView(module string, t hsm.TokenInfo, here []slots.View) T
 	}
 	switch {
 	case t.Twin:
-		v.Problem = "another token has the same serial number and label, so no code is tried on either: remove one of them, or change its label, with the HSM's own tool"
+		v.Problem = "another token has the same serial number and label, so no code is tried on either: " +
+			"remove one of them, or change its label, with the HSM's own tool"
 	case t.CodeLocked:
 		v.Problem = "it is locked after too many wrong codes: unlock it with the SO PIN"
 	case t.CodeFinalTry:

@@ -11,12 +11,10 @@ import (
 	"github.com/keyferry/keyferry/node/tokens"
 )
 
-// How this node's tokens exchange keys with others is found out by their self-tests, and told to the cluster with the seats.
-
 // protocolWrapping is the first protocol of programs that read packages of more than one scheme.
 const protocolWrapping = 3
 
-// Wrapping is how a token sends and opens keys, as far as its self-test has ended.
+// Wrapping returns the schemes with which a token wraps and unwraps keys, from its self-test. They are reported with its seat.
 func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w cluster.Wrapping) {
 	tested, err := m.testOf(module, serial)
 	switch {
@@ -44,7 +42,7 @@ func (m *Modules) measured(ctx context.Context, module string) bool {
 	return hsm.ProfileOf(info).Complete
 }
 
-// Wake has the tokens tested soon.
+// Wake schedules the self-tests.
 func (m *Modules) Wake() {
 	select {
 	case m.Untested <- struct{}{}:
@@ -52,18 +50,19 @@ func (m *Modules) Wake() {
 	}
 }
 
-// equipAgain is how long a device that did not create such a key is left alone.
+// equipAgain is the retry delay after a device failed to create an RSA transport key.
 const equipAgain = 10 * time.Minute
 
-// Equip creates RSA keys on the tokens to which some node can send keys in no other way. Where a device takes minutes for that, only
-// this waits.
+// Equip creates RSA transport keys on the tokens that some node can reach in no other way. It runs as its own loop, because a device
+// may take minutes.
 func (m *Modules) Equip(ctx context.Context) {
 	failed := map[string]time.Time{} // by slot
 	for {
 		s, changed := m.h.Cluster.Watch()
 		for _, here := range m.around.Slots.Here() {
 			slot := s.Slots[here.Label]
-			if time.Since(failed[here.Label]) < equipAgain || s.Protocol() < protocolWrapping || here.State != cluster.Active || slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
+			if time.Since(failed[here.Label]) < equipAgain || s.Protocol() < protocolWrapping || here.State != cluster.Active ||
+				slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
 				continue
 			}
 			token, err := m.around.Slots.Token(here.Label)

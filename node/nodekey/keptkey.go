@@ -19,12 +19,12 @@ import (
 // keptFormat is the first field of node.key.sealed.
 const keptFormat = "keyferry-node-key-1"
 
-// A keptKey is the node key as it lies in node.key.sealed: under a passphrase, or under a TPM.
+// A keptKey is the content of node.key.sealed: the node key, encrypted under a passphrase or a TPM.
 type keptKey struct {
 	Format    string      `json:"format"`
 	Protector string      `json:"protector"` // cluster.ByPassphrase or cluster.ByTPM
 	Argon2    *argonTerms `json:"argon2id,omitempty"`
-	Sealed    []byte      `json:"sealed,omitempty"` // AES-256-GCM under the key that argon2id makes of the passphrase
+	Sealed    []byte      `json:"sealed,omitempty"` // AES-256-GCM under the key that argon2id derives from the passphrase
 	TPM       *tpmBlob    `json:"tpm,omitempty"`
 }
 
@@ -36,8 +36,7 @@ type argonTerms struct {
 	Threads uint8  `json:"threads"`
 }
 
-// keyTerms are what RFC 9106, section 4, recommends where 2 GiB are too much: 64 MiB, three passes, four lanes.
-// Tests that make many keys make them cheaper.
+// keyTerms is the choice of RFC 9106, section 4, if 2 GiB are too much: 64 MiB, three passes, four lanes. Tests lower it.
 var keyTerms = argonTerms{Passes: 3, Memory: 64 << 10, Threads: 4}
 
 const (
@@ -48,10 +47,10 @@ const (
 	maxKept       = 16 << 10
 )
 
-// ErrPassphrase says that a passphrase does not open the node key.
+// ErrPassphrase reports that a passphrase does not open the node key.
 var ErrPassphrase = errors.New("this is not the passphrase of the node key")
 
-// CheckPassphrase holds a new passphrase to the rules.
+// CheckPassphrase validates a new passphrase.
 func CheckPassphrase(passphrase []byte) error {
 	switch {
 	case !utf8.Valid(passphrase):
@@ -66,7 +65,7 @@ func CheckPassphrase(passphrase []byte) error {
 	return nil
 }
 
-// readPassphrase reads a file with a passphrase, with or without the end of its line.
+// readPassphrase reads a passphrase from a file, without its line ending.
 func readPassphrase(path string) ([]byte, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -89,14 +88,15 @@ func readKept(path string) (keptKey, error) {
 	}
 	switch a := k.Argon2; {
 	case k.Protector == cluster.ByTPM && k.TPM != nil:
-	case k.Protector == cluster.ByPassphrase && a != nil && len(a.Salt) == keySalt && a.Passes >= 1 && a.Passes <= 16 && a.Memory >= 8 && a.Memory <= 1<<20 && a.Threads >= 1 && a.Threads <= 16:
+	case k.Protector == cluster.ByPassphrase && a != nil && len(a.Salt) == keySalt && a.Passes >= 1 && a.Passes <= 16 &&
+		a.Memory >= 8 && a.Memory <= 1<<20 && a.Threads >= 1 && a.Threads <= 16:
 	default:
 		return k, fmt.Errorf("%s says that the node key is protected by %q, in a form that this version does not support", path, k.Protector)
 	}
 	return k, nil
 }
 
-// keep protects a key.
+// keep encrypts the node key under the protector by.
 func keep(cfg SealConfig, by string, key, passphrase []byte) (keptKey, error) {
 	k := keptKey{Format: keptFormat, Protector: by}
 	if by == cluster.ByTPM {
@@ -116,7 +116,7 @@ func keep(cfg SealConfig, by string, key, passphrase []byte) (keptKey, error) {
 	return k, nil
 }
 
-// open gives the key back.
+// open decrypts the node key.
 func (k keptKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
 	if k.Protector == cluster.ByTPM {
 		return tpmOpen(cfg.TPM, *k.TPM)

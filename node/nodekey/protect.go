@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// CheckFile refuses a passphrase with which the node would not start by itself, where that is meant.
+// CheckFile refuses a passphrase that differs from the configured passphrase file, since the node would not start automatically.
 func (k *Key) CheckFile(passphrase []byte) error {
 	if k.cfg.PassphraseFile == "" {
 		return nil
@@ -25,13 +25,14 @@ func (k *Key) CheckFile(passphrase []byte) error {
 	}
 	defer clear(filed)
 	if subtle.ConstantTimeCompare(filed, passphrase) != 1 {
-		return acts.Refuse("the passphrase differs from the one in %s, which the configuration names: at the next start, the node would wait for a person", k.cfg.PassphraseFile)
+		return acts.Refuse("the passphrase differs from the one in %s, which the configuration names: "+
+			"at the next start, the node would wait for a person", k.cfg.PassphraseFile)
 	}
 	return nil
 }
 
-// Protect writes the key in its new form, proves that this opens, and only then lets go of the old one. At
-// each moment one form counts, and that one opens.
+// Protect writes the key under a new protector, verifies that it opens, and only then removes the old form. At every moment exactly
+// one form is in effect, and it opens.
 func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -39,7 +40,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 		return acts.Refusing(ErrSealed)
 	}
 	if by == cluster.ByFile {
-		if err := store.WriteFile(k.path(keyFile), k.key); err != nil { // counts from here on
+		if err := store.WriteFile(k.path(keyFile), k.key); err != nil { // in effect from here on
 			return err
 		}
 		fault("protect: written")
@@ -71,7 +72,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	if err := store.SyncDir(k.dir); err != nil {
 		return err
 	}
-	if err := os.Rename(k.path(keyFile), k.path(wipedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) { // counts until here
+	if err := os.Rename(k.path(keyFile), k.path(wipedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) { // the plain key is in effect until here
 		return err
 	}
 	if err := store.SyncDir(k.dir); err != nil {
@@ -82,7 +83,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	return store.WipeFile(k.path(wipedFile))
 }
 
-// prove opens what was written, from the disk.
+// prove reads a sealed key back from disk and checks that it opens.
 func (k *Key) prove(path string, passphrase []byte) error {
 	kept, err := readKept(path)
 	if err != nil {

@@ -16,26 +16,26 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// SealConfig says by what the node key can be protected here.
+// SealConfig lists the protectors that are available for the node key.
 type SealConfig struct {
-	PassphraseFile string // a file with the passphrase, such as a systemd credential; none: somebody enters it
+	PassphraseFile string // a file with the passphrase, such as a systemd credential; if empty, a user enters it
 	TPM            string // device (/dev/tpmrm0) or Unix socket of a TPM 2.0; none: there is no TPM to use
 }
 
 // Sealing says what protects the codes that a node keeps.
 type Sealing struct {
 	Protector string `json:"protector"`        // cluster.ByFile, cluster.ByPassphrase, cluster.ByCredential or cluster.ByTPM
-	Where     string `json:"where"`            // the same, for people
+	Where     string `json:"where"`            // the same as text
 	Risk      string `json:"risk"`             // what that means when the machine is stolen, or restarts
 	Sealed    string `json:"sealed,omitempty"` // why the node is sealed; empty if it is not
 }
 
 func (s Sealing) String() string { return s.Where }
 
-// ErrSealed says that the node waits for its node key: it can do nothing before.
+// ErrSealed reports that the node key is not open yet, so the node can do nothing.
 var ErrSealed = errors.New("this node is sealed: run \"keyferry unseal\" on it")
 
-// A nodeKey seals with AES-256-GCM under the node key. How that is kept is its protector's matter.
+// A Key encrypts with AES-256-GCM under the node key, whose protector decides how it is stored.
 type Key struct {
 	dir string
 	cfg SealConfig
@@ -44,19 +44,19 @@ type Key struct {
 	key   []byte // nil while the node is sealed
 	aead  cipher.AEAD
 	by    string // protector
-	asked bool   // somebody entered the passphrase, or would have to
-	why   error  // the node is sealed
+	asked bool   // the passphrase has to be entered by a user
+	why   error  // why the node is sealed
 }
 
-// Names in the data directory. node.key is the key itself and counts wherever it exists; otherwise
-// node.key.sealed does. node.key.old is a node.key that is just being wiped.
+// Files in the data directory. node.key is the plain key, and takes precedence over node.key.sealed. node.key.old is a node.key that
+// is being wiped.
 const (
 	keyFile    = "node.key"
 	sealedFile = "node.key.sealed"
 	wipedFile  = "node.key.old"
 )
 
-// Open finds the node key, or makes the first one. A key that does not open leaves the node sealed.
+// Open loads the node key, or creates the first one. A key that does not open leaves the node sealed.
 func Open(dir string, cfg SealConfig) (*Key, error) {
 	k := &Key{dir: dir, cfg: cfg}
 	if err := k.sweep(); err != nil {
@@ -86,8 +86,8 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 	return k, nil
 }
 
-// Misses refuses a node that has sealed something and has no node key any more, as when a copy of the data directory came back
-// without it. A new one would open nothing, and count for more than the right one under a passphrase that comes back later.
+// Misses returns an error if the node has sealed data but no node key, as after restoring the data directory without it. A new key
+// would open nothing, and would take precedence over the right node.key.sealed if that is restored later.
 func Misses(s *store.Store, dir string) error {
 	if _, err := store.Get[json.RawMessage](s, store.Identity, store.Single); errors.Is(err, store.ErrAbsent) {
 		return nil
@@ -101,8 +101,7 @@ func Misses(s *store.Store, dir string) error {
 		"if it is lost for good, remove the node from the cluster, clear that directory, and let the node join again", keyFile, sealedFile, dir)
 }
 
-// sweep wipes what a switch of protectors that was cut off may have left: a key being written, and the plain
-// key that another form has replaced, which was proved before.
+// sweep wipes the remains of an interrupted Protect: a partly written key, and a plain key whose replacement was verified.
 func (k *Key) sweep() error {
 	left, err := filepath.Glob(k.path(store.TempPattern))
 	if err != nil {
@@ -139,7 +138,6 @@ func (k *Key) openAlone(kept keptKey) error {
 	return nil
 }
 
-// openKept opens the node key and begins to use it.
 func (k *Key) openKept(kept keptKey, passphrase []byte) error {
 	key, err := kept.open(k.cfg, passphrase)
 	if err != nil {
@@ -152,7 +150,7 @@ func (k *Key) openKept(kept keptKey, passphrase []byte) error {
 	return nil
 }
 
-// use takes a key over.
+// use makes key the current node key.
 func (k *Key) use(key []byte, by string) error {
 	if len(key) != 32 {
 		return fmt.Errorf("node key %s has %d bytes, not 32: it is damaged. Restore it from a backup", k.path(keyFile), len(key))
@@ -172,7 +170,7 @@ func (k *Key) use(key []byte, by string) error {
 
 func (k *Key) path(name string) string { return filepath.Join(k.dir, name) }
 
-// gcm is the cipher, once the key is open.
+// gcm returns the cipher, or ErrSealed.
 func (k *Key) gcm() (cipher.AEAD, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -202,7 +200,7 @@ func (k *Key) Open(name string, sealed []byte) ([]byte, error) {
 	return plain, nil
 }
 
-// Protector is what the cluster is told.
+// Protector returns the protector that the node reports to the cluster.
 func (k *Key) Protector() string { return k.Where().Protector }
 
 func (k *Key) Where() Sealing {
@@ -219,10 +217,12 @@ func (k *Key) Where() Sealing {
 		s.Risk = "It is as safe as that file: anyone who has both, or is root on the machine, may be able to open the slots."
 	case k.by == cluster.ByPassphrase:
 		s.Where = "a node key that is protected by a passphrase, which somebody enters after each start"
-		s.Risk = "Anyone who steals the machine while it is off cannot open the slots. But after each start all slots of the node stay closed until somebody enters the passphrase."
+		s.Risk = "Anyone who steals the machine while it is off cannot open the slots. " +
+			"But after each start all slots of the node stay closed until somebody enters the passphrase."
 	default:
 		s.Where = "a key in the file " + k.path(keyFile)
-		s.Risk = "Anyone who gets hold of this machine or its disk may be able to open the slots, because the key is stored with the codes. A passphrase or a TPM can protect it better."
+		s.Risk = "Anyone who gets hold of this machine or its disk may be able to open the slots, because the key is stored with the codes. " +
+			"A passphrase or a TPM can protect it better."
 	}
 	if k.why != nil {
 		s.Sealed = k.why.Error()

@@ -12,21 +12,20 @@ import (
 	"github.com/google/go-tpm/tpm2/transport/linuxudstpm"
 )
 
-// A tpmBlob is a sealed data object of a TPM 2.0 (TPM 2.0 Library, part 1, section "Sealed Data"). Its parent is
-// the storage key that the TPM derives from its owner seed: so no other TPM loads it, nor this one after
-// its owner has cleared it.
+// A tpmBlob is a sealed data object of a TPM 2.0 (TPM 2.0 Library, part 1, section "Sealed Data"). Its parent is the storage key
+// that the TPM derives from its owner seed, so no other TPM loads it, nor this one after it is cleared.
 type tpmBlob struct {
 	Public  []byte `json:"public"`  // TPM2B_PUBLIC
 	Private []byte `json:"private"` // TPM2B_PRIVATE
 }
 
-// tpmLimit bounds one exchange with a TPM: slow chips need seconds to make the storage key.
+// tpmLimit bounds one exchange with a TPM: slow chips need seconds to create the storage key.
 const tpmLimit = time.Minute
 
 // tpmSeal seals a key to the TPM at path.
 func tpmSeal(path string, key []byte) (tpmBlob, error) {
 	return withTPM(path, func(t transport.TPM, parent tpm2.AuthHandle, session sessionMaker) (tpmBlob, error) {
-		parent.Auth = session(tpm2.AESEncryption(128, tpm2.EncryptIn)) // the key is not to be read on the bus
+		parent.Auth = session(tpm2.AESEncryption(128, tpm2.EncryptIn)) // encrypt the key on the bus
 		made, err := tpm2.Create{
 			ParentHandle: parent,
 			InSensitive:  tpm2.TPM2BSensitiveCreate{Sensitive: &tpm2.TPMSSensitiveCreate{Data: tpm2.NewTPMUSensitiveCreate(&tpm2.TPM2BSensitiveData{Buffer: key})}},
@@ -42,7 +41,7 @@ func tpmSeal(path string, key []byte) (tpmBlob, error) {
 	})
 }
 
-// tpmOpen has the TPM at path open what it sealed.
+// tpmOpen unseals a key with the TPM at path.
 func tpmOpen(path string, b tpmBlob) ([]byte, error) {
 	return withTPM(path, func(t transport.TPM, parent tpm2.AuthHandle, session sessionMaker) ([]byte, error) {
 		public, err := tpm2.Unmarshal[tpm2.TPM2BPublic](b.Public)
@@ -61,7 +60,8 @@ func tpmOpen(path string, b tpmBlob) ([]byte, error) {
 			return nil, fmt.Errorf("the TPM does not accept the sealed node key: %w", err)
 		}
 		defer flush(t, loaded.ObjectHandle)
-		opened, err := tpm2.Unseal{ItemHandle: tpm2.AuthHandle{Handle: loaded.ObjectHandle, Name: loaded.Name, Auth: session(tpm2.AESEncryption(128, tpm2.EncryptOut))}}.Execute(t)
+		item := tpm2.AuthHandle{Handle: loaded.ObjectHandle, Name: loaded.Name, Auth: session(tpm2.AESEncryption(128, tpm2.EncryptOut))}
+		opened, err := tpm2.Unseal{ItemHandle: item}.Execute(t)
 		if err != nil {
 			return nil, fmt.Errorf("the TPM does not release the node key: %w", err)
 		}
@@ -69,7 +69,7 @@ func tpmOpen(path string, b tpmBlob) ([]byte, error) {
 	})
 }
 
-// A sessionMaker makes an authorization session whose parameters are encrypted, salted with the storage key.
+// A sessionMaker creates an authorization session whose parameters are encrypted, salted with the storage key.
 type sessionMaker func(encryption tpm2.AuthOption) tpm2.Session
 
 // withTPM runs f with the storage key of a TPM (TCG template for ECC P-256), in bounded time.

@@ -37,7 +37,7 @@ func CatchUp[R Replica](t testing.TB, with R, others ...R) {
 	}
 }
 
-// selfTested is what the first self-test of SoftHSM has found.
+// selfTested caches the result of the first self-test of SoftHSM.
 var selfTested atomic.Pointer[[]hsm.Ability]
 
 // SelfTestOnce returns a node.Config.SelfTest that tests SoftHSM once for all nodes of this process, and other libraries each

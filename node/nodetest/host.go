@@ -1,4 +1,4 @@
-// Package nodetest has what tests of the parts of a node need, without an HSM.
+// Package nodetest provides helpers for testing the parts of a node without an HSM.
 package nodetest
 
 import (
@@ -22,10 +22,10 @@ import (
 	"github.com/keyferry/keyferry/node/store"
 )
 
-// Console is somebody at the console of the node.
+// Console is root at the console of the node.
 var Console = cluster.Actor{Kind: cluster.ByConsole, Name: "root"}
 
-// Host is the only node of a real cluster, called node1. Its records of acts are replicated as on any node.
+// Host returns node1, the only node of a real cluster. Its acts are recorded as on any node.
 func Host(t testing.TB) *acts.Host {
 	t.Helper()
 	must := func(err error) {
@@ -44,7 +44,8 @@ func Host(t testing.TB) *acts.Host {
 	must(c.Start(cluster.Network{Node: "node1", Transport: transport, Forward: alone{}}, true))
 	var tasks sync.WaitGroup
 	h := acts.NewHost(acts.Host{Node: "node1", Cluster: c, Store: s, Log: log, Now: time.Now, Fault: func(string) {},
-		Write: func(_ string, write func() error) error { return write() }, Removed: func() time.Time { return time.Time{} }, Member: func() error { return nil }, Go: tasks.Go})
+		Write: func(_ string, write func() error) error { return write() }, Removed: func() time.Time { return time.Time{} },
+		Member: func() error { return nil }, Go: tasks.Go})
 	t.Cleanup(func() {
 		h.Jobs.Close()
 		tasks.Wait()
@@ -52,7 +53,8 @@ func Host(t testing.TB) *acts.Host {
 		s.Close()
 	})
 	cert := certificate(t)
-	node := cluster.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443", Protocol: cluster.Protocol, Identity: cert.Raw, Key: cluster.KeyHash(cert)}
+	node := cluster.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443",
+		Protocol: cluster.Protocol, Identity: cert.Raw, Key: cluster.KeyHash(cert)}
 	_, err = c.Apply(t.Context(), &cluster.CreateCluster{ID: cluster.NewID(), Name: "Test", Owner: cert.Raw, Node: node}, h.Self())
 	must(err)
 	return h
@@ -87,7 +89,7 @@ func certificate(t testing.TB) *x509.Certificate {
 	return cert
 }
 
-// alone reaches no other node.
+// alone is a forwarder that reaches no other node.
 type alone struct{}
 
 func (alone) Forward(context.Context, string, cluster.Request) (cluster.Answer, error) {

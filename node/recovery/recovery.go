@@ -1,4 +1,4 @@
-// Package recovery is the way out for a cluster that has lost its majority for good.
+// Package recovery recovers a cluster that has permanently lost its majority.
 package recovery
 
 import (
@@ -14,8 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// Recovery is the way out for a cluster that has lost its majority for good: one node is forced to go on without the
-// others. Nothing replicated can be written before, so who agrees to it is kept here, in memory.
+// Recovery forces one node to continue without the others. Nothing can be replicated before that, so it keeps consents in memory.
 type Recovery struct {
 	h      *acts.Host
 	around Around
@@ -24,34 +23,33 @@ type Recovery struct {
 	agreed map[string]agreement // by account
 }
 
-// Around is what a recovery needs of the rest of the node.
+// Around holds the dependencies of Recovery on the rest of the node.
 type Around struct {
 	Seen       func(node string) acts.Seen
 	HoldsOwner func() bool // whether the owner key is here
-	Reconnect  func()      // closes connections to nodes that are members no more
+	Reconnect  func()      // closes the connections to former members
 }
 
 func New(h *acts.Host, around Around) *Recovery {
 	return &Recovery{h: h, around: around}
 }
 
-// An agreement is somebody's word, given on this node.
+// An agreement is a user's consent, given on this node.
 type agreement struct {
 	vote     cluster.Vote
 	sentence string // to which the person agreed
 }
 
-// agreementLife is how long it counts.
 const agreementLife = time.Hour
 
-// A Remains is what is left of a cluster, as one of its nodes sees it.
+// A Remains describes a cluster without a majority, as one of its nodes sees it.
 type Remains struct {
 	Node     string        `json:"node"`               // the node that would continue alone
 	Obstacle string        `json:"obstacle,omitempty"` // why it cannot be forced; empty if it can
-	Further  string        `json:"further,omitempty"`  // a node that answers and knows more than this one: force that one
+	Further  string        `json:"further,omitempty"`  // a reachable node with a longer log, which should be forced instead
 	Sentence string        `json:"sentence"`           // the sentence that confirms the forced recovery
 	Nodes    []RemainsNode `json:"nodes"`
-	Lost     []LostKey     `json:"lost"` // keys that no node has but those that are left behind, as far as is known
+	Lost     []LostKey     `json:"lost"` // keys that only the abandoned nodes have, as far as is known
 	Changed  time.Time     `json:"changed,omitzero"`
 	Owner    bool          `json:"owner"` // this node holds the owner key, without which none can join
 
@@ -59,7 +57,7 @@ type Remains struct {
 	Approvals int `json:"approvals"` // the number of waiting requests for approval
 	Packages  int `json:"packages"`  // the number of pending packages from or for this node
 
-	Agreed []string `json:"agreed"` // people who have agreed
+	Agreed []string `json:"agreed"` // users who have agreed
 	Has    int      `json:"has"`    // how many of Agreed count
 	Needs  int      `json:"needs"`
 	Role   string   `json:"role,omitempty"` // the role that those who agree must have
@@ -96,7 +94,7 @@ func (v *Remains) lose(node string, k cluster.StolenKey, listed map[string]int) 
 	v.Lost[i].Nodes = append(v.Lost[i].Nodes, node)
 }
 
-// Remains looks at what there is, for whoever would force this node.
+// Remains previews a forced recovery on this node.
 func (r *Recovery) Remains(actor cluster.Actor) (Remains, error) {
 	reach, err := r.h.Cluster.Reach()
 	if err != nil {
@@ -123,7 +121,8 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 	lost := s.HeldOnlyBy(others)
 	up, best, listed := 0, reach, map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
-		n := RemainsNode{Name: name, Answers: name == here || seen[name].Answers, Voter: slices.Contains(status.Voters, name), Last: seen[name].Last, Reach: seen[name].Health.Reach, Alone: len(lost[name])}
+		n := RemainsNode{Name: name, Answers: name == here || seen[name].Answers, Voter: slices.Contains(status.Voters, name),
+			Last: seen[name].Last, Reach: seen[name].Health.Reach, Alone: len(lost[name])}
 		if name == here {
 			n.Reach = reach
 		}
@@ -155,7 +154,7 @@ func remains(s *cluster.State, status cluster.Status, here string, reach cluster
 	return v
 }
 
-// count adds what was under way.
+// count adds the acts, approvals and packages that were in progress.
 func (v *Remains) count(s *cluster.State) {
 	now := time.Now()
 	if n := len(s.Audit); n > 0 {
@@ -179,7 +178,7 @@ func (v *Remains) count(s *cluster.State) {
 	}
 }
 
-// votes are the agreements to a sentence that are still good, in order.
+// votes returns the unexpired agreements to a sentence, by account.
 func (r *Recovery) votes(sentence string) []cluster.Vote {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -192,7 +191,7 @@ func (r *Recovery) votes(sentence string) []cluster.Vote {
 	return list
 }
 
-// Agree is the word of somebody who is logged in on this node.
+// Agree records the consent of a user who is logged in on this node.
 func (r *Recovery) Agree(actor cluster.Actor) error {
 	v, err := r.Remains(actor)
 	if err != nil {
@@ -219,10 +218,10 @@ func (r *Recovery) Agree(actor cluster.Actor) error {
 	return nil
 }
 
-// ErrSentence says that the sentence was not typed as it stands.
+// ErrSentence reports that the confirmation sentence was not typed exactly.
 var ErrSentence = acts.Refuse("nothing was done: type the sentence exactly as shown, in capitals")
 
-// refuses says why this node is not forced by somebody who typed this sentence.
+// refuses returns an error unless the node can be forced with this sentence.
 func (v Remains) refuses(sentence string, behind bool) error {
 	switch {
 	case v.Obstacle != "":
@@ -232,12 +231,14 @@ func (v Remains) refuses(sentence string, behind bool) error {
 	case v.Further != "" && !behind:
 		return acts.Refuse("nothing was done: node %s is online, too, and has newer data. Continue with that one, or confirm that its changes may be lost", v.Further)
 	case v.Has < v.Needs:
-		return acts.Refuse("nothing was done: the policy on removing nodes applies here, too, and %d of %d people with the role %s have agreed. Each has to log in to this node and agree on the page \"Recover from a lost majority\"", v.Has, v.Needs, v.Role)
+		return acts.Refuse("nothing was done: the policy on removing nodes applies here, too, "+
+			"and %d of %d people with the role %s have agreed. "+
+			"Each has to log in to this node and agree on the page \"Recover from a lost majority\"", v.Has, v.Needs, v.Role)
 	}
 	return nil
 }
 
-// Force has this node go on without the others. behind says that it may, although a node that answers knows more.
+// Force makes this node continue without the others. behind allows that even if a reachable node has a longer log.
 func (r *Recovery) Force(actor cluster.Actor, sentence string, behind bool) (cluster.Forced, error) {
 	none := cluster.Forced{}
 	if err := r.h.Member(); err != nil {

@@ -19,9 +19,9 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Where smart cards protect the keys in a backup, they wait in the HSM for the answers of enough cards.
+// If smart cards protect the keys in a backup, the backup key waits in the HSM until enough cards have answered.
 
-// Cards is what the cards are asked for, and which of them have answered.
+// Cards describes the request to the smart cards, and which of them have answered.
 type Cards struct {
 	Need    int    `json:"need"`
 	Missing int    `json:"missing"` // how many must still be read
@@ -32,7 +32,7 @@ type Cards struct {
 
 // Card is a card that can be read.
 type Card struct {
-	Holder string `json:"holder,omitempty"` // missing where the backup does not say
+	Holder string `json:"holder,omitempty"` // missing if the backup does not name the holder
 	Check  string `json:"check"`
 	Read   bool   `json:"read"`
 }
@@ -48,7 +48,7 @@ func (c Cards) Left() string {
 	return strings.Join(names, ", ")
 }
 
-// A cardRound is a backup key that waits for cards, and what it is to open.
+// A cardRound holds a backup key that waits for cards, and the packages that it will open.
 type cardRound struct {
 	mu       sync.Mutex
 	round    *card.Round
@@ -59,19 +59,20 @@ type cardRound struct {
 	end      *time.Timer
 
 	read   acts.Act // how each answer is authorized and recorded
-	unused []byte   // public key of the last card, if the keys could not be opened with its answer: it is asked for again
+	unused []byte   // public key of the last card, if its answer did not open the keys: it is requested again
 }
 
-// askCards begins to open the backup key of a backup. The audit log gets the number of the request before anybody sees it, so
-// holders need not take the requester's word that it is from a node.
-func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backedUp, code *backup.Code, until time.Time, packages []*syncpkg.Package, drill bool) (*cardRound, error) {
+// askCards starts to open the backup key with smart cards. It audits the request's number before anyone sees it, so that card
+// holders can verify that the request comes from a node.
+func (rs *Restores) askCards(ctx context.Context, actor cluster.Actor, b backedUp, code *backup.Code, until time.Time,
+	packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	admin, err := rs.around.Admin()
 	if err != nil {
 		return nil, err
 	}
 	s, m := rs.h.State(), b.file.Manifest
 	names := backups.HolderNames(b.lock, s.Backup.Cards.Known)
-	if slices.Contains(names, "") { // it may be of a time with other cards, or of another cluster
+	if slices.Contains(names, "") { // the backup may be from a time with other cards, or from another cluster
 		then, err := backupState(b.file, code)
 		if err != nil {
 			return nil, err
@@ -132,7 +133,7 @@ func (r *cardRound) close() {
 	r.round = nil
 }
 
-// view tells how far it is. After the last card there is nothing to ask any more.
+// view returns the progress of the round. After the last card it contains no request.
 func (r *cardRound) view() *Cards {
 	if r == nil {
 		return nil
@@ -151,7 +152,7 @@ func (r *cardRound) view() *Cards {
 	return v
 }
 
-// GiveCard takes the answer of a card to what Open has asked. The last card that is needed hands the keys on to the slots.
+// GiveCard accepts a card's answer to the request of Open. The last required card rewraps the keys for the slots.
 func (rs *Restores) GiveCard(ctx context.Context, actor cluster.Actor, id string, answer []byte) (Opened, error) {
 	open, err := rs.waiting.find(id, actor, rs.h.Now())
 	if err != nil {
@@ -175,7 +176,7 @@ func (rs *Restores) GiveCard(ctx context.Context, actor cluster.Actor, id string
 	return rs.Opened(actor, id)
 }
 
-// takeCard takes the answer of a card as a recorded act. With the last card that is needed, opened gets the backup key and ends the round.
+// takeCard accepts a card's answer as an audited act. After the last required card it calls opened, which must end the round.
 func (rs *Restores) takeCard(ctx context.Context, r *cardRound, text []byte, opened func(*cardRound, *hsm.Opening) error) error {
 	if r == nil {
 		return acts.Refuse("this backup needs no smart cards")

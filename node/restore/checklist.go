@@ -13,7 +13,8 @@ import (
 func (rs *Restores) Checklist() (checklist.List, error) {
 	s := rs.h.State()
 	if !checklist.Exists(s) {
-		return checklist.List{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: "there is no checklist: it begins when a cluster is restored from a backup"})
+		const message = "there is no checklist: it begins when a cluster is restored from a backup"
+		return checklist.List{}, acts.Refusing(&cluster.Error{Code: cluster.NotFound, Message: message})
 	}
 	l := checklist.Of(s, rs.around.Modules())
 	l.Uploaded = rs.HasUploaded()
@@ -38,11 +39,11 @@ func (rs *Restores) Dismiss(ctx context.Context, actor cluster.Actor, d checklis
 	return nil
 }
 
-// checklistPause is the longest time between two looks at the checklist: modules come up without a change of the state.
+// checklistPause is the longest interval between checks: modules come up without a change of state.
 const checklistPause = 5 * time.Second
 
-// Finish tells the cluster when no item of the checklist is open any more, and then deletes the uploaded backup. It returns after
-// that: another restore begins with a new node.
+// Finish waits until the checklist has no open item, records that, deletes the uploaded backup and returns. Another restore would
+// begin on a new node.
 func (rs *Restores) Finish(ctx context.Context) {
 	for {
 		s, changed := rs.h.Cluster.Watch()

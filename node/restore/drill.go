@@ -27,15 +27,14 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A drill shows that the keys of a backup can be restored, and restores none: each is opened in the HSM as an object of the session,
-// signs, and is gone. That is the admin token, so a drill needs no slot, except for keys that should stay in the HSM of their slot.
+// A drill proves that the keys of a backup can be restored, without restoring any: each is unwrapped as a session object, signs, and
+// is discarded. It uses the admin token, so it needs no slot, except for keys that should stay in the HSM of their slot.
 
-// mostDrills is how many signed results a node keeps.
+// mostDrills bounds the signed results that a node stores.
 const mostDrills = 10
 
-// Drill opens a backup with the recovery code, which is cleared, and has each key in it prove itself. With slots, only their keys.
-// The object of the job names the result, for Drilled. Where smart cards protect the keys, it waits for them instead, with
-// GiveDrillCard.
+// Drill opens a backup with the recovery code, which it clears, and verifies each key, or only those of slots. The job's object
+// names the result, for Drilled. If smart cards protect the keys, it returns an Opened for GiveDrillCard instead.
 func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (*acts.Job, *Opened, error) {
 	defer clear(typed)
 	code, err := backup.ParseCode(typed)
@@ -96,7 +95,7 @@ func (rs *Restores) Drill(ctx context.Context, actor cluster.Actor, from io.Read
 	}), nil, nil
 }
 
-// A preparedDrill lacks nothing but the backup key.
+// A preparedDrill holds all inputs of a drill except the backup key.
 type preparedDrill struct {
 	id       string
 	actor    cluster.Actor
@@ -125,9 +124,9 @@ func (rs *Restores) begin(d preparedDrill, open func(context.Context) (*hsm.Open
 	})
 }
 
-// places returns the slots whose keys are opened in their own token. It refuses keys that an HSM of this node would guard less than
-// the token which they were on, also for a moment, and keys of a type that none is known to have: their failure would discredit a good
-// backup. then is the state in the backup.
+// places returns the slots whose keys are opened in their own token. It refuses keys that this node would protect less than their
+// original token did, even briefly, and key types that no HSM here is known to support: their failure would discredit a good backup.
+// then returns the state in the backup.
 func (rs *Restores) places(b backedUp, then func() (*cluster.State, error)) (inSlot map[string]bool, err error) {
 	module, from := rs.around.AdminModule(), b.file.Manifest.Node
 	s, me := rs.h.State(), rs.h.Name()
@@ -157,13 +156,13 @@ func (rs *Restores) places(b backedUp, then func() (*cluster.State, error)) (inS
 		}
 		why := rs.unfit(slot, s, before)
 		if inSlot[slot] = why == ""; lacks != "" && why != "" {
-			return nil, acts.Refuse("the keys of slot %q would be opened by the module %s, which %s, because %s. Or run the drill on another node, or name other slots", slot, module, lacks, why)
+			return nil, acts.Refuse("the keys of slot %q would be opened by the module %s, which %s, because %s. "+
+				"Or run the drill on another node, or name other slots", slot, module, lacks, why)
 		}
 	}
 	return inSlot, nil
 }
 
-// drillElsewhere is the advice where a node cannot test a key.
 const drillElsewhere = "Run the drill on a node that has these keys, or name other slots"
 
 // types returns the types of the keys that the backup has of a slot.
@@ -194,8 +193,8 @@ func (rs *Restores) adminTakes(s *cluster.State, typ string) bool {
 	return !pubkey.IsMLDSA(typ)
 }
 
-// unfit says why the token of a slot cannot open keys of a backup in a drill; empty if it can. A drill needs no approval, so it gives
-// keys only to a token that took part in the slot when the backup was created.
+// unfit returns why a slot's token cannot open keys in a drill, or "". A drill needs no approval, so it gives keys only to a token
+// that was in the slot when the backup was created.
 func (rs *Restores) unfit(slot string, now, then *cluster.State) string {
 	seat := now.Slots[slot].Seats[rs.h.Name()]
 	was, had := then.Slots[slot].Seats[rs.h.Name()]
@@ -235,7 +234,7 @@ func (rs *Restores) recorded(b backedUp, code *backup.Code, slots []string) (dri
 	return drills.RecordedBy(c.State, b.file.Manifest.Node, slots), nil
 }
 
-// A drillRun is one drill as it goes on.
+// A drillRun holds the state of one drill.
 type drillRun struct {
 	rs     *Restores
 	backup backedUp
@@ -246,7 +245,7 @@ type drillRun struct {
 	done, total int
 }
 
-// keys has the backup key open each key of the backup.
+// keys opens and verifies each key of the backup.
 func (r *drillRun) keys(ctx context.Context, opening *hsm.Opening) error {
 	for _, p := range r.backup.packages {
 		if err := r.slot(ctx, opening, p); err != nil {
@@ -257,7 +256,7 @@ func (r *drillRun) keys(ctx context.Context, opening *hsm.Opening) error {
 	return nil
 }
 
-// A trier opens keys under one package key, and has them prove themselves.
+// A trier unwraps keys under one package key, and returns their proofs.
 type trier interface {
 	Try(ctx context.Context, challenge []byte, keys []hsm.Incoming) ([]hsm.Arrived, error)
 	Close()
@@ -297,7 +296,7 @@ func (r *drillRun) batches(ctx context.Context, t trier, slot string, keys []syn
 	return nil
 }
 
-// batch has some keys sign a challenge, and compares that with their public keys.
+// batch has some keys sign a challenge, and verifies the signatures.
 func (r *drillRun) batch(ctx context.Context, t trier, slot string, keys []syncpkg.Key) error {
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
@@ -320,14 +319,15 @@ func (r *drillRun) batch(ctx context.Context, t trier, slot string, keys []syncp
 	}
 	for i, k := range able {
 		if e := arrived[i].Err; e != nil && e.Code == hsm.Unsupported { // it says nothing about the backup
-			return acts.Refuse("the HSM of %s cannot test the key %q (%w), so the drill has no result. %s", r.rs.h.Name(), acts.Clipped(keyforms.Label(k)), e, drillElsewhere)
+			return acts.Refuse("the HSM of %s cannot test the key %q (%w), so the drill has no result. %s",
+				r.rs.h.Name(), acts.Clipped(keyforms.Label(k)), e, drillElsewhere)
 		}
 		r.list.Opened(slot, keysync.Judge(k, challenge, arrived[i]))
 	}
 	return nil
 }
 
-// sign keeps the signed result, and tells the cluster of it.
+// sign signs and stores the result, and records it in the cluster.
 func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) error {
 	h := r.rs.h
 	pik, err := r.rs.around.Identity.Signer()
@@ -367,7 +367,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor cluster.Actor) err
 	return nil
 }
 
-// Drilled finds the result of a drill, and verifies it by this node's own state. The node that did it has the file.
+// Drilled fetches the result of a drill from the node that ran it, and verifies it against this node's state.
 func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jws string, err error) {
 	known := rs.h.State().Backup.Drills
 	i := slices.IndexFunc(known, func(d cluster.Drill) bool { return d.ID == id })
@@ -390,10 +390,10 @@ func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jw
 	return d, jws, err
 }
 
-// DrillPath is where other nodes get the result of a drill.
+// DrillPath is the route for the results of drills.
 const DrillPath = "/node/v1/drill/"
 
-// ServeDrill gives a result to another node.
+// ServeDrill serves a result to another node.
 func (rs *Restores) ServeDrill(w http.ResponseWriter, r *http.Request) {
 	jws, err := store.Get[string](rs.h.Store, store.Drills, r.PathValue("id"))
 	if err != nil {

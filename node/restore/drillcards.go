@@ -12,9 +12,7 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Where smart cards protect the keys in a backup, a drill waits for them as a restore does.
-
-// A cardDrill is a drill that waits for cards.
+// A cardDrill is a drill that waits for smart cards, as a restore does.
 type cardDrill struct {
 	preparedDrill
 	view  Opened
@@ -26,7 +24,7 @@ type cardDrills struct {
 	list map[cluster.Actor]cardDrill // one for each person
 }
 
-// put remembers a drill, and forgets it when its time is over.
+// put stores a drill until it expires, replacing the actor's previous one.
 func (l *cardDrills) put(d cardDrill) {
 	l.mu.Lock()
 	before := l.list[d.actor]
@@ -60,7 +58,8 @@ func (l *cardDrills) find(id string, actor cluster.Actor) (cardDrill, error) {
 // askDrillCards asks the cards to open the backup key.
 func (rs *Restores) askDrillCards(ctx context.Context, p preparedDrill, code *backup.Code) (*Opened, error) {
 	m, now := p.backup.file.Manifest, rs.h.Now().UTC()
-	d := cardDrill{preparedDrill: p, view: Opened{ID: p.id, Until: now.Add(restoreWaits), Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Slots: []Slot{}}}
+	d := cardDrill{preparedDrill: p, view: Opened{ID: p.id, Until: now.Add(restoreWaits),
+		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Slots: []Slot{}}}
 	var err error
 	if d.cards, err = rs.askCards(ctx, p.actor, p.backup, code, d.view.Until, []*syncpkg.Package{}, true); err != nil {
 		return nil, err
@@ -71,7 +70,7 @@ func (rs *Restores) askDrillCards(ctx context.Context, p preparedDrill, code *ba
 	return &v, nil
 }
 
-// WaitingDrill is a drill of somebody that waits for cards.
+// WaitingDrill returns the actor's drill that waits for cards.
 func (rs *Restores) WaitingDrill(actor cluster.Actor, id string) (Opened, error) {
 	d, err := rs.cardDrills.find(id, actor)
 	v := d.view
@@ -79,7 +78,7 @@ func (rs *Restores) WaitingDrill(actor cluster.Actor, id string) (Opened, error)
 	return v, err
 }
 
-// GiveDrillCard takes the answer of a card. The last one that is needed starts the drill: Drill in the result is its job.
+// GiveDrillCard accepts a card's answer. The last required one starts the drill, whose job is Drill in the result.
 func (rs *Restores) GiveDrillCard(ctx context.Context, actor cluster.Actor, id string, answer []byte) (Opened, error) {
 	d, err := rs.cardDrills.find(id, actor)
 	if err != nil {

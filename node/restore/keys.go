@@ -21,11 +21,11 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Keys are restored in two steps. The first takes the recovery code: it checks the whole backup, shows what would happen, and
-// has the backup key hand the keys on to the transport keys of the slots, which imports nothing. The second is a person's word
-// on it: then each slot gets an ordinary package from this node for itself, and imports it.
+// Keys are restored in two steps. Open takes the recovery code, verifies the whole backup, shows a preview, and rewraps the keys for
+// the slots' transport keys without importing them. Restore takes the user's choice: each slot then imports an ordinary package from
+// this node to itself.
 
-// Opened is the keys in a backup, compared with what is on the tokens of this node.
+// Opened lists the keys in a backup, compared with the tokens of this node.
 type Opened struct {
 	ID      string    `json:"id"`     // identifies the opened backup in further requests
 	Until   time.Time `json:"until"`  // when it is closed automatically
@@ -41,34 +41,34 @@ type Opened struct {
 	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // keys that the node had, and that are not in the backup
 }
 
-// Slot is the keys of one slot.
+// Slot lists the keys of one slot.
 type Slot struct {
 	Slot    string `json:"slot"`
 	Problem string `json:"problem,omitempty"` // why nothing can be restored to it now
 	Keys    []Key  `json:"keys"`
 }
 
-// Key is one key, and what would become of it.
+// Key is one key, with the action that a restore would take.
 type Key struct {
 	Key    coverage.KeyName `json:"key"`
 	Action string           `json:"action"`        // keysync.ActionImport, keysync.ActionSkip, keysync.ActionConflict or keysync.ActionRefuse
 	Why    string           `json:"why,omitempty"` // the cause of a conflict or a refusal
 	Use    string           `json:"use"`           // what it is for: cluster.UseCA, cluster.UseOCSP, cluster.UseOther or cluster.UseEscrow
-	// Deleted says when the key was deleted on this node, by another program or a person. It comes back if somebody chooses it.
+	// Deleted says when the key was deleted on this node, by another program or a user. It is restored only if it is selected.
 	Deleted string `json:"deleted,omitempty"`
-	// Destroyed says when and by whom it was destroyed on every node. It comes back only if somebody says that they know that.
+	// Destroyed says when and by whom it was destroyed on every node. It is restored only with a confirmation.
 	Destroyed string `json:"destroyed,omitempty"`
 
 	Approval string `json:"approval,omitempty"` // the ID of the request that it waits for, once it was chosen
 	Job      string `json:"job,omitempty"`      // the ID of the job that imports it, once it was chosen
 }
 
-// Chosen reports whether a key is restored where nobody chooses.
+// Chosen reports whether a key is restored by default.
 func (k Key) Chosen() bool {
 	return k.Action == keysync.ActionImport && k.Deleted == "" && k.Destroyed == ""
 }
 
-// A pending is a Opened that waits for a person's word.
+// A pending is an opened backup that waits for the user's choice.
 type pending struct {
 	view  Opened
 	actor cluster.Actor
@@ -78,7 +78,7 @@ type pending struct {
 	progress *progress
 }
 
-// A part is a package that is not sealed yet: its keys can be opened by the slot's token, and by nothing else.
+// A part is a package that is not sealed yet. Only the slot's token can unwrap its keys.
 type part struct {
 	header  syncpkg.Header
 	parcels []rewrap.Parcel
@@ -140,7 +140,7 @@ func (r *waitingRestores) remove(which func(pending) bool) {
 	}
 }
 
-// opened says that enough cards have been read.
+// opened stores the parts of a restore once enough cards have been read.
 func (r *waitingRestores) opened(id string, parts []part) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,22 +151,21 @@ func (r *waitingRestores) opened(id string, parts []part) {
 	}
 }
 
-// Choice is a person's word on what Open has shown.
+// Choice selects keys of an opened backup.
 type Choice struct {
 	ID   string   `json:"id"`   // of the Opened
 	Keys []string `json:"keys"` // fingerprints, IDs or labels; none: all that are not on the tokens
-	// Deleted includes keys that were deleted on this node, where no keys are named.
+	// Deleted includes keys that were deleted on this node, if no keys are named.
 	Deleted bool `json:"deleted"`
-	// Destroyed says that its author knows which of the keys were destroyed on every node, and wants them back.
+	// Destroyed confirms restoring keys that were destroyed on every node.
 	Destroyed bool `json:"destroyed"`
-	// Foreign says that its author knows that the backup is of another cluster.
+	// Foreign confirms restoring from the backup of another cluster.
 	Foreign bool `json:"other_cluster"`
 }
 
-// Restore imports keys from a backup that was opened, and returns the imports. Where the keys of some slots cannot be restored
-// now, it returns the imports of the others and an error that names these slots. The backup then stays open, and the same choice
-// continues. Where no keys are named, slots with a Problem and refused keys are skipped without
-// an error.
+// Restore imports keys from an opened backup, and returns the imports. If some slots cannot be restored now, it returns the other
+// imports and an error that names these slots. The backup then stays open, and repeating the choice continues. If no keys are named,
+// slots with a Problem and refused keys are skipped without an error.
 func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) ([]*acts.Job, error) {
 	open, err := rs.waiting.find(r.ID, actor, rs.h.Now())
 	if err != nil {
@@ -197,7 +196,7 @@ func (rs *Restores) Restore(ctx context.Context, actor cluster.Actor, r Choice) 
 
 type slotKey struct{ slot, fingerprint string }
 
-// choose finds the keys that a person wants. blocked are the slots of which keys were named that they cannot take now.
+// choose resolves a choice to keys. blocked has an error for each slot that cannot accept its named keys now.
 func (r pending) choose(q Choice) (wanted map[slotKey]Key, blocked heldUp, err error) {
 	wanted = map[slotKey]Key{}
 	names, used := q.Keys, map[string]bool{}
@@ -235,7 +234,8 @@ func (r pending) choose(q Choice) (wanted map[slotKey]Key, blocked heldUp, err e
 	case len(wanted) == 0 && len(blocked) > 0:
 		return nil, nil, blocked
 	case len(wanted) == 0:
-		return nil, nil, acts.Refuse("there is nothing to restore: the tokens have all keys of the backup, except those that were deleted or destroyed; these come back only if you select them")
+		return nil, nil, acts.Refuse("there is nothing to restore: the tokens have all keys of the backup, " +
+			"except those that were deleted or destroyed; these come back only if you select them")
 	case len(names) == 0:
 		return wanted, nil, nil
 	}
@@ -253,7 +253,7 @@ func destroyed(wanted map[slotKey]Key) (list []string) {
 	return list
 }
 
-// packRestored seals the package for a slot, keeps and records it.
+// packRestored seals, stores and records the package for a slot.
 func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from Opened, part part, wanted map[slotKey]Key) (digest string, err error) {
 	h, content := part.header, rewrap.Join(rs.h.Name(), part.parcels)
 	b := &cluster.FromBackup{ID: from.Backup, Node: from.Node, Made: from.Created, Level: part.level}
@@ -268,7 +268,8 @@ func (rs *Restores) packRestored(ctx context.Context, actor cluster.Actor, from 
 		}
 	}
 	slices.SortFunc(names, func(a, b cluster.ActKey) int { return strings.Compare(a.Fingerprint, b.Fingerprint) })
-	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s", acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
+	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
+		acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
 	var kinds []string
 	kinds, b.Uses = usesOf(h.Slot, prints, wanted)
 	rs.h.State().Spare(b)

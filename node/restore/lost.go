@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/people"
 )
 
-// obstacle says why a cluster cannot be restored on this node, regardless of who restores it.
+// obstacle returns why a cluster cannot be restored on this node, regardless of who restores it.
 func (u *Upload) obstacle(ctx context.Context, s *cluster.State) error {
 	if err := lives(ctx, s, u.around.PeerAddress); err != nil {
 		return err
@@ -22,10 +22,10 @@ func (u *Upload) obstacle(ctx context.Context, s *cluster.State) error {
 	return passkeysWork(s, u.around.PasskeyDomain)
 }
 
-// answerTime is how long a node may take to show that it is there.
+// answerTime bounds the probe of a node.
 const answerTime = 5 * time.Second
 
-// lives refuses to restore a cluster that has a node which answers, sealed or not: there would be two.
+// lives refuses to restore a cluster while one of its nodes answers, sealed or not: there would be two clusters.
 func lives(ctx context.Context, s *cluster.State, here string) error {
 	asking, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -40,7 +40,7 @@ func lives(ctx context.Context, s *cluster.State, here string) error {
 	var asked sync.WaitGroup
 	for _, other := range s.Nodes {
 		if other.PeerAddress == here {
-			continue // it is this machine's by now
+			continue // this machine has taken over the address
 		}
 		asked.Go(func() {
 			if sealedprobe.At(asking, other.PeerAddress, s.Cluster.ID) {
@@ -56,15 +56,17 @@ func lives(ctx context.Context, s *cluster.State, here string) error {
 	asked.Wait()
 	switch {
 	case len(open) > 0:
-		return acts.Refuse("the cluster is not lost: a node answers at the address of %s. Let this machine join that node instead. If all of them have no majority, force one of them to go on", strings.Join(open, " and "))
+		return acts.Refuse("the cluster is not lost: a node answers at the address of %s. "+
+			"Let this machine join that node instead. If all of them have no majority, force one of them to go on", strings.Join(open, " and "))
 	case len(sealed) > 0:
-		return acts.Refuse("the cluster is not lost: a sealed node runs at the address of %s. Run \"keyferry unseal\" there, and let this machine join. If no node can be unsealed, stop their daemons, then restore", strings.Join(sealed, " and "))
+		return acts.Refuse("the cluster is not lost: a sealed node runs at the address of %s. "+
+			"Run \"keyferry unseal\" there, and let this machine join. If no node can be unsealed, stop their daemons, then restore", strings.Join(sealed, " and "))
 	}
-	return ctx.Err() // then nobody was asked
+	return ctx.Err() // if it is done, the probes mean nothing
 }
 
-// passkeysWork refuses to restore a cluster whose approvals need passkeys on a node where those of its people cannot work. They are for
-// a domain that contains the consoles of the lost nodes.
+// passkeysWork refuses to restore a cluster whose approvals need passkeys, unless this node's passkey domain contains the console of
+// a lost node.
 func passkeysWork(s *cluster.State, domain string) error {
 	for _, act := range slices.Sorted(maps.Keys(s.Policies)) {
 		if !s.Policies[act].Signed {
@@ -78,7 +80,9 @@ func passkeysWork(s *cluster.State, domain string) error {
 			}
 			consoles = append(consoles, console)
 		}
-		return acts.Refuse("the policy on %s needs approvals with passkeys, and those of the cluster would not work here: set passkey_domain in the configuration of this node as it was on the lost nodes (%s), and restart it", act, strings.Join(consoles, ", "))
+		return acts.Refuse("the policy on %s needs approvals with passkeys, and those of the cluster would not work here: "+
+			"set passkey_domain in the configuration of this node as it was on the lost nodes (%s), and restart it",
+			act, strings.Join(consoles, ", "))
 	}
 	return nil
 }

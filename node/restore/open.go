@@ -23,8 +23,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// Open opens the keys in a backup with the recovery code, which is cleared, and shows what a restore would do; of all slots
-// when none is named. Whatever is wrong with the backup is found before the HSM has to do with it. No key is imported.
+// Open opens the keys in a backup with the recovery code, which it clears, and previews a restore of slots, or of all by default. It
+// verifies the backup before the HSM sees any of it, and imports no key.
 func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.ReaderAt, size int64, typed []byte, slots ...string) (Opened, error) {
 	defer clear(typed)
 	code, err := backup.ParseCode(typed)
@@ -44,7 +44,8 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 	}
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
-	r := pending{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: cluster.NewID(), Until: now.Add(restoreWaits), Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
+	r := pending{actor: actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: cluster.NewID(), Until: now.Add(restoreWaits),
+		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
 		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut}}
 	var ready []*syncpkg.Package
 	purposes := newPurposes(rs.h.State(), b.file, code)
@@ -53,13 +54,13 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 		if err := purposes.add(slot, p); err != nil {
 			return Opened{}, err
 		}
-		if err := rs.mayRestore(actor, []string{slot.Slot}); err != nil { // who may restore to some slots opens no others
+		if err := rs.mayRestore(actor, []string{slot.Slot}); err != nil { // the actor opens only the slots that they may restore
 			slot.Problem = err.Error()
 		}
 		if err := rs.h.State().CheckRestore(slot.Slot, m.Node, b.levels[slot.Slot], rs.h.Name()); err != nil && slot.Problem == "" {
 			slot.Problem = err.Error()
 		}
-		if slot.Problem == "" { // before anybody fetches a card
+		if slot.Problem == "" { // fail before any card is fetched
 			if err := rs.reaches(ctx, slot.Slot); err != nil {
 				slot.Problem = err.Error()
 			}
@@ -90,19 +91,20 @@ func (rs *Restores) Open(ctx context.Context, actor cluster.Actor, from io.Reade
 	return r.view, nil
 }
 
-// recordOpening runs f as an act on each slot whose keys it opens. So the audit log names also who has only looked.
+// recordOpening runs f as an act on each slot whose keys it opens, so that the audit log also records previews.
 func (rs *Restores) recordOpening(ctx context.Context, actor cluster.Actor, b backedUp, packages []*syncpkg.Package, f func() error) error {
 	if len(packages) == 0 {
 		return f()
 	}
 	m, p := b.file.Manifest, packages[0]
 	act := acts.Act{Actor: actor, Permission: cluster.MaySynchronize, Name: "backup.open", Object: "slot/" + p.Head.Header.Slot,
-		Detail: fmt.Sprintf("%s in the backup %s, which node %s created at %s", acts.Plural(len(p.Content.Keys), "key"), m.ID, m.Node, m.Created.UTC().Format(time.RFC3339))}
+		Detail: fmt.Sprintf("%s in the backup %s, which node %s created at %s",
+			acts.Plural(len(p.Content.Keys), "key"), m.ID, m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, p)
 	return rs.h.Acts.DoLocally(ctx, act, func() error { return rs.recordOpening(ctx, actor, b, packages[1:], f) })
 }
 
-// disclosure is rewrap.Disclosure for packages of a backup. Their slots may have got a level since.
+// disclosure is rewrap.Disclosure for packages of a backup. Their slots may have been given a level since.
 func (rs *Restores) disclosure(b backedUp, packages ...*syncpkg.Package) string {
 	s, level := rs.h.State(), 0
 	for _, p := range packages {
@@ -112,12 +114,12 @@ func (rs *Restores) disclosure(b backedUp, packages ...*syncpkg.Package) string 
 	return rewrap.Disclosure(rs.around.Admin, level)
 }
 
-// WrongCode is an error that is about the recovery code that somebody entered.
+// WrongCode marks an error about the entered recovery code.
 type WrongCode struct{ error }
 
 func (w WrongCode) Unwrap() error { return w.error }
 
-// Opened is what Open has shown to somebody, as long as it waits for their word.
+// Opened returns the current state of a backup that the actor has opened.
 func (rs *Restores) Opened(actor cluster.Actor, id string) (Opened, error) {
 	r, err := rs.waiting.find(id, actor, rs.h.Now())
 	if err != nil {
@@ -127,7 +129,7 @@ func (rs *Restores) Opened(actor cluster.Actor, id string) (Opened, error) {
 	return r.view, nil
 }
 
-// mayRestore asks early what is asked again when keys are restored.
+// mayRestore checks early the permission that Restore checks again.
 func (rs *Restores) mayRestore(actor cluster.Actor, slots []string) error {
 	if len(slots) == 0 {
 		slots = []string{cluster.AnySlot}
@@ -143,7 +145,7 @@ func (rs *Restores) mayRestore(actor cluster.Actor, slots []string) error {
 // backupSchemes are those of packages for the backup key.
 var backupSchemes = []string{syncpkg.SchemeECDHP521, syncpkg.SchemeECDHPerKey}
 
-// backedUp is the keys in a backup, all of which are authentic and opened. Each is still wrapped for the backup key.
+// backedUp holds the verified and decrypted packages of a backup. Each key is still wrapped for the backup key.
 type backedUp struct {
 	file     *backup.File
 	lock     hsm.Lock
@@ -151,7 +153,7 @@ type backedUp struct {
 	levels   map[string]int // by slot: security level of the token that the keys were on
 }
 
-// readKeys checks a backup as a whole, whose it is, and each package with keys.
+// readKeys verifies a backup, its origin, and each package with keys.
 func readKeys(from io.ReaderAt, size int64, code *backup.Code, slots []string) (backedUp, error) {
 	file, err := backup.Read(from, size)
 	if err != nil {
@@ -220,7 +222,7 @@ func keysOf(file *backup.File, code *backup.Code, slots []string) (b backedUp, e
 	return b, nil
 }
 
-// compareKeys compares keys in a backup with the token of their slot, and with what people have decided about them.
+// compareKeys compares the keys in a backup with the token of their slot, and with their deletions and destructions.
 func (rs *Restores) compareKeys(ctx context.Context, p *syncpkg.Package) Slot {
 	slot := p.Head.Header.Slot
 	v := Slot{Slot: slot, Keys: []Key{}}
@@ -277,7 +279,7 @@ func (rs *Restores) openBackupKey(ctx context.Context, lock hsm.Lock, code *back
 	return opening, nil
 }
 
-// handOn has the backup key open the package keys for the slots here.
+// handOn opens the backup key and rewraps the package keys for the slots of this node.
 func (rs *Restores) handOn(ctx context.Context, lock hsm.Lock, code *backup.Code, packages []*syncpkg.Package) ([]part, error) {
 	opening, err := rs.openBackupKey(ctx, lock, code)
 	if err != nil {
@@ -287,7 +289,7 @@ func (rs *Restores) handOn(ctx context.Context, lock hsm.Lock, code *backup.Code
 	return rs.forSlots(ctx, opening, lock, packages)
 }
 
-// forSlots has an open backup key hand on the packages to the slots here.
+// forSlots rewraps the package keys with an open backup key.
 func (rs *Restores) forSlots(ctx context.Context, opening *hsm.Opening, lock hsm.Lock, packages []*syncpkg.Package) (parts []part, err error) {
 	for _, p := range packages {
 		part, err := rs.forSlot(ctx, opening, lock, p)
@@ -299,7 +301,7 @@ func (rs *Restores) forSlots(ctx context.Context, opening *hsm.Opening, lock hsm
 	return parts, nil
 }
 
-// forSlot makes a package for this node of one for the backup key. The keys in it stay wrapped as they are.
+// forSlot readdresses a package from the backup key to this node. The keys in it stay wrapped as they are.
 func (rs *Restores) forSlot(ctx context.Context, opening *hsm.Opening, lock hsm.Lock, p *syncpkg.Package) (part, error) {
 	h, me := p.Head.Header, rs.h.Name()
 	inlet, err := rs.inlet(ctx, h.Slot)
@@ -312,7 +314,7 @@ func (rs *Restores) forSlot(ctx context.Context, opening *hsm.Opening, lock hsm.
 	return part{header: next, parcels: parcels}, withoutRelay(err)
 }
 
-// reaches says why keys cannot get from the backup key to the token of a slot.
+// reaches returns an error if keys cannot be rewrapped from the backup key to the token of a slot.
 func (rs *Restores) reaches(ctx context.Context, slot string) error {
 	inlet, err := rs.inlet(ctx, slot)
 	if err != nil {
@@ -321,7 +323,7 @@ func (rs *Restores) reaches(ctx context.Context, slot string) error {
 	return withoutRelay(rewrap.Reaches(ctx, rs.around.Admin, inlet.Public))
 }
 
-// withoutRelay says what to do where the admin token cannot pass keys on.
+// withoutRelay adds advice to rewrap.ErrNoRelay.
 func withoutRelay(err error) error {
 	if errors.Is(err, rewrap.ErrNoRelay) {
 		return acts.Refuse("%w. Allow that mechanism on the admin token, or use another node", err)
@@ -329,7 +331,7 @@ func withoutRelay(err error) error {
 	return err
 }
 
-// addressOf is whom the keys in a package of a backup are wrapped for.
+// addressOf returns the address for which the keys in a package of a backup are wrapped.
 func addressOf(p *syncpkg.Package, lock hsm.Lock) rewrap.Address {
 	return rewrap.Address{Header: p.Head.Header, Receiver: backups.Receiver, Transport: lock.Public}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// progress is how far the parts of an open backup are restored. A part can be sealed only once, because its keys are bound to the ID
-// of its package. So a choice that is repeated continues with the parts that are left.
+// progress tracks the parts of an open backup. A part can be sealed only once, because its keys are bound to the ID of its package,
+// so a repeated choice continues with the remaining parts.
 type progress struct {
 	turn sync.Mutex // one choice at a time
 
@@ -23,7 +23,7 @@ type progress struct {
 	steps map[string]step // by the ID of a part's package
 }
 
-// A step is how far one part is.
+// A step holds the progress of one part.
 type step struct {
 	slot     string
 	keys     []string  // fingerprints of the keys that were chosen

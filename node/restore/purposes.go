@@ -11,9 +11,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// No attribute says what a key is for, and the cluster forgets it with the last token that had the key. The state in a backup knows.
-
-// purposes finds out what the keys in a backup are for.
+// purposes finds the purposes of the keys in a backup. No attribute stores them, and the cluster forgets them with the last token
+// that had the key, but the state in the backup has them.
 type purposes struct {
 	now  *cluster.State
 	then func() (*cluster.State, error) // read only where it is needed
@@ -28,7 +27,7 @@ func newPurposes(now *cluster.State, from *backup.File, code *backup.Code) purpo
 	})}
 }
 
-// add says what the keys of a slot are for: by their certificates, as the cluster knows, or as it knew when the backup was created.
+// add sets the purposes of a slot's keys: from their certificates, the current state, or the state in the backup.
 func (p purposes) add(slot Slot, pkg *syncpkg.Package) error {
 	kinds := map[string]string{}
 	for _, k := range pkg.Content.Keys {

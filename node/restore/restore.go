@@ -1,5 +1,5 @@
-// Package restore opens backups with the recovery code. It restores keys to the tokens of a node, and shows by a drill that they could
-// be restored. A cluster that is lost goes on from a backup on a node that belongs to none.
+// Package restore opens backups with the recovery code. It restores keys to a node's tokens, runs drills that prove they can be
+// restored, and restores a lost cluster on a node that belongs to none.
 package restore
 
 import (
@@ -26,7 +26,7 @@ type Restores struct {
 	cardDrills cardDrills // drills that wait for smart cards
 }
 
-// Around is what restores need of the rest of the node.
+// Around holds the dependencies of Restores on the rest of the node.
 type Around struct {
 	Slots    Slots
 	Sync     Sync
@@ -36,12 +36,12 @@ type Around struct {
 	Admin       func() (*hsm.Token, error) // the token with the node's own keys, which opens backup keys
 	AdminModule func() string              // its module
 	PackageLife func() time.Duration
-	MemberKeys  func(now time.Time) syncpkg.Trust // believes what a member has signed
+	MemberKeys  func(now time.Time) syncpkg.Trust // accepts the signatures of current members
 
 	Dir     string          // of the node's data
 	Modules func() []string // the PKCS#11 modules that respond
 
-	Learn func(backup.Manifest, *cluster.State, map[string][]string) // is told which keys a drill has found in a backup; may be nil
+	Learn func(backup.Manifest, *cluster.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
 }
 
 // Slots are the slots of this node.
@@ -62,7 +62,7 @@ type Peers interface {
 	Get(ctx context.Context, node, path string, read func(io.Reader) error) error
 }
 
-// Identity is what this node signs with, and what packages for it are sealed to.
+// Identity provides the node's signing key and its sealing key.
 type Identity interface {
 	Signer() (crypto.Signer, error)
 	Sealing() (hpke.PrivateKey, error)

@@ -19,12 +19,12 @@ import (
 	"github.com/keyferry/keyferry/node/people"
 )
 
-// An Upload is a backup that somebody has brought to a node that belongs to no cluster, and the recovery code that opens it.
+// An Upload holds a backup that was uploaded to a node without a cluster, and the recovery code that opens it.
 type Upload struct {
 	around UploadAround
 
 	mu   sync.Mutex // one step at a time
-	file *os.File   // without a name
+	file *os.File   // unlinked
 	from *backup.File
 
 	code *backup.Code // kept between two pages of a browser
@@ -32,11 +32,11 @@ type Upload struct {
 	end  *time.Timer
 }
 
-// UploadAround is what an upload needs of the node.
+// UploadAround holds the dependencies of an Upload on the node.
 type UploadAround struct {
 	Dir         string       // of the node's data
 	PeerAddress string       // of the node
-	MayEnter    func() error // refuses where the node belongs to a cluster
+	MayEnter    func() error // fails if the node belongs to a cluster
 
 	PasskeyDomain string // of the node
 
@@ -46,7 +46,7 @@ type UploadAround struct {
 
 func NewUpload(around UploadAround) *Upload { return &Upload{around: around} }
 
-// ClusterView is what a backup would bring back.
+// ClusterView describes the cluster that a backup would restore.
 type ClusterView struct {
 	Cluster  string    `json:"cluster"`
 	Node     string    `json:"node"` // the node that created the backup
@@ -59,7 +59,7 @@ type ClusterView struct {
 	Keys     int       `json:"keys"`               // the number of keys that the cluster had; they are restored separately
 	SameHSM  bool      `json:"same_hsm"`           // this machine has the HSM of the node that created it
 	Obstacle string    `json:"obstacle,omitempty"` // why it cannot be restored here
-	Approval *Approval `json:"approval,omitempty"` // what the policy on accounts asks for
+	Approval *Approval `json:"approval,omitempty"` // the approval that the policy on accounts requires
 
 	Restorers cluster.Restorers `json:"restorers,omitzero"`        // who has to take part, under all policies
 	Clients   []string          `json:"signing_clients,omitempty"` // they come back suspended
@@ -73,7 +73,7 @@ type Account struct {
 	Disabled bool     `json:"disabled,omitempty"`
 }
 
-// Approval is what the policy on accounts asks for, besides a security officer.
+// Approval is the requirement of the policy on accounts, besides a security officer.
 type Approval struct {
 	Needs int    `json:"needs"`
 	Role  string `json:"role"`
@@ -85,7 +85,7 @@ type Credentials struct {
 	Password string `json:"password"`
 }
 
-// Take takes in a backup and checks it as far as that goes without the recovery code.
+// Take stores an uploaded backup and checks it as far as possible without the recovery code.
 func (u *Upload) Take(r io.Reader) (ClusterView, error) {
 	if err := u.around.MayEnter(); err != nil {
 		return ClusterView{}, err
@@ -122,7 +122,7 @@ func (u *Upload) forgetCode() {
 	u.code = nil
 }
 
-// restoreTime is how long a browser may take between the recovery code and the rest.
+// restoreTime bounds how long Unlock keeps the recovery code.
 const restoreTime = 15 * time.Minute
 
 // Unlock is Preview for a browser: the next step, Begin, does not need the recovery code again.
@@ -149,14 +149,14 @@ func (u *Upload) Unlock(ctx context.Context, code []byte) error {
 	return nil
 }
 
-// Unlocked is what Unlock has found, while the recovery code is kept.
+// Unlocked returns the result of Unlock, and whether the recovery code is still kept.
 func (u *Upload) Unlocked() (ClusterView, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.view, u.code != nil
 }
 
-// Begin checks what people have entered, and has begin restore the backup that was unlocked, with the recovery code.
+// Begin checks the credentials, and calls begin with the recovery code of the unlocked backup.
 func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code []byte) error) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -180,8 +180,8 @@ func (u *Upload) Begin(ctx context.Context, who []Credentials, begin func(code [
 	return err
 }
 
-// Restore opens the backup, and checks who restores it and that the cluster is lost. Then decide has the node go on with it. open names
-// the people who can log in afterwards.
+// Restore opens the backup, checks the credentials and that the cluster is lost, and calls decide to commit the node to it. open
+// names the users who can log in afterwards.
 func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, decide func(c *Contents, open []string) error) error {
 	defer clear(code)
 	u.mu.Lock()
@@ -210,13 +210,13 @@ func (u *Upload) Restore(ctx context.Context, code []byte, who []Credentials, de
 	return decide(c, open)
 }
 
-// clearView is what a backup says to anybody.
+// clearView returns the unencrypted facts of the backup.
 func (u *Upload) clearView() ClusterView {
 	m := u.from.Manifest
 	return ClusterView{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created, Program: m.Program, Owner: identity.Fingerprint(u.from.Owner)}
 }
 
-// Current tells of the backup that was brought, and not restored yet.
+// Current describes the uploaded backup, if there is one.
 func (u *Upload) Current() (ClusterView, bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -226,7 +226,7 @@ func (u *Upload) Current() (ClusterView, bool) {
 	return u.clearView(), true
 }
 
-// Contents are those of a backup, once the recovery code has confirmed it.
+// Contents holds the parts of a backup that the recovery code has verified.
 type Contents struct {
 	From    *backup.File
 	State   *cluster.State
@@ -234,7 +234,7 @@ type Contents struct {
 	Code    *backup.Code
 	Keys    []cluster.FoundKey // which backups have the keys
 
-	Decided func() // forgets the backup: the node goes on with it
+	Decided func() // discards the upload once the node is committed to it
 }
 
 func (c *Contents) clear() {
@@ -303,7 +303,7 @@ func readPart(from *backup.File, kind string, code *backup.Code, read func(io.Re
 	return nil
 }
 
-// Preview tells what the backup that was brought would bring back.
+// Preview describes what the uploaded backup would restore.
 func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) {
 	defer clear(code)
 	if err := u.around.MayEnter(); err != nil {
@@ -353,7 +353,7 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 	return v, nil
 }
 
-// provePeople checks the passwords of those who restore, as of the backup, and that they can finish the restore.
+// provePeople checks the restorers' passwords against the backup, and that they can finish the restore.
 func provePeople(ctx context.Context, s *cluster.State, restorers []Credentials) ([]string, error) {
 	open := []string{}
 	for _, p := range restorers {
@@ -373,7 +373,7 @@ func provePeople(ctx context.Context, s *cluster.State, restorers []Credentials)
 		}
 	}
 	if why := s.CheckRestorers(open); why != nil {
-		return nil, acts.Refuse("%v", why) // it is about what was entered, not about who may see the page
+		return nil, acts.Refuse("%v", why) // invalid input, not a denial of access to the page
 	}
 	return open, nil
 }

@@ -20,7 +20,7 @@ import (
 // The node that restores a cluster keeps the backup until the checklist is finished, so that nobody has to upload it again for its
 // keys. The file is encrypted, and the recovery code is not kept.
 
-// Uploaded stands for that file where a stored backup can be chosen. The names of stored backups contain a slash.
+// Uploaded names that file wherever a stored backup can be chosen. The names of stored backups contain a slash.
 const Uploaded = "uploaded"
 
 func uploadedPath(dir string) string { return filepath.Join(dir, "uploaded-backup.tar") }
@@ -56,7 +56,8 @@ func (rs *Restores) HasUploaded() bool {
 // OpenUploaded opens that backup. The caller closes it.
 func (rs *Restores) OpenUploaded() (f *os.File, size int64, err error) {
 	if !rs.HasUploaded() {
-		return nil, 0, acts.Refuse("node %s has no uploaded backup: only the node that restored the cluster keeps it, until the checklist is finished. Choose a file or a stored backup", rs.h.Name())
+		return nil, 0, acts.Refuse("node %s has no uploaded backup: only the node that restored the cluster keeps it, until the checklist is finished. "+
+			"Choose a file or a stored backup", rs.h.Name())
 	}
 	if f, err = os.Open(uploadedPath(rs.around.Dir)); err != nil {
 		return nil, 0, err

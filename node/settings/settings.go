@@ -1,4 +1,4 @@
-// Package settings has what the whole cluster has one value of.
+// Package settings reads and changes the cluster-wide settings.
 package settings
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/acts"
 )
 
-// Settings are what the whole cluster has one value of. Who changes them holds a lease meanwhile.
+// Settings gives access to the cluster-wide settings. Changing them requires a lease.
 type Settings struct {
 	h          *acts.Host
 	clockLimit time.Duration // of the node's configuration
@@ -26,30 +26,30 @@ func New(h *acts.Host, clockLimit time.Duration) *Settings {
 	return &Settings{h: h, clockLimit: clockLimit}
 }
 
-// What holds where nothing is set. For clocks that is the node's configuration.
+// Defaults. That of the clock limit comes from the node's configuration.
 const (
-	// sessionIdle ends the session of somebody who went away.
+	// sessionIdle ends an unattended session.
 	sessionIdle = 15 * time.Minute
 	// packageLife is long enough to carry a package by hand, and short enough that a forgotten one is of no use later.
 	packageLife = 7 * 24 * time.Hour
 )
 
-// ClockLimit is how far the clock of another node may be off before nothing is certified.
+// ClockLimit returns the largest clock offset of another node at which certificates are still issued.
 func (s *Settings) ClockLimit() time.Duration {
 	return cmp.Or(time.Duration(s.h.State().Settings.ClockLimit)*time.Second, s.clockLimit)
 }
 
-// SessionIdle is after which time without a click a session of the console ends.
+// SessionIdle returns the idle timeout of console sessions.
 func (s *Settings) SessionIdle() time.Duration {
 	return cmp.Or(time.Duration(s.h.State().Settings.SessionIdle)*time.Minute, sessionIdle)
 }
 
-// PackageLife is how long a package that is made now can be imported.
+// PackageLife returns the validity of new packages.
 func (s *Settings) PackageLife() time.Duration {
 	return cmp.Or(time.Duration(s.h.State().Settings.PackageLife)*time.Hour, packageLife)
 }
 
-// Notice is what people are told before they log in; empty: nothing.
+// Notice returns the text that is shown before login, or "".
 func (s *Settings) Notice() string { return s.h.State().Settings.Notice }
 
 // A setting is one line of the table of settings.
@@ -57,12 +57,11 @@ type setting struct {
 	key   string
 	unit  time.Duration                 // of the number; 0: a text
 	field func(*cluster.Settings) *int  // of a number
-	now   func(*Settings) time.Duration // what holds, set or not
-	where string                        // where that comes from if it is not set
+	now   func(*Settings) time.Duration // the effective value
+	where string                        // the source of the default
 }
 
-// settings are all there are, in the order in which people read them. What a node alone decides, such as its
-// addresses, is in its configuration.
+// settings lists all settings in display order. Those of one node, such as its addresses, are in its configuration.
 var settings = []setting{
 	{key: "clock_limit", unit: time.Second, field: func(s *cluster.Settings) *int { return &s.ClockLimit }, now: (*Settings).ClockLimit, where: "configuration"},
 	{key: "session_idle", unit: time.Minute, field: func(s *cluster.Settings) *int { return &s.SessionIdle }, now: (*Settings).SessionIdle, where: "default"},
@@ -72,10 +71,9 @@ var settings = []setting{
 
 const keyNotice = "notice"
 
-// unitWords are the units of settings.
 var unitWords = map[time.Duration]string{time.Second: "seconds", time.Minute: "minutes", time.Hour: "hours"}
 
-// Keys are the names of the settings.
+// Keys returns the names of the settings.
 func Keys() []string {
 	var keys []string
 	for _, s := range settings {
@@ -84,8 +82,7 @@ func Keys() []string {
 	return keys
 }
 
-// Put sets one setting in s from a text: a number in the unit of the setting, or a time such as 30s or 2h. An
-// empty text means that it is not set. The error is for whoever entered it.
+// Put parses one setting into s: a number in its unit, or a duration such as 30s or 2h. An empty text unsets it. The error is for users.
 func Put(s *cluster.Settings, key, text string) error {
 	i := slices.IndexFunc(settings, func(d setting) bool { return d.key == key })
 	if i < 0 {
@@ -120,21 +117,22 @@ func (d setting) number(text string) (int, error) {
 	if t, err := time.ParseDuration(text); err == nil && t > 0 && t%d.unit == 0 {
 		return int(t / d.unit), nil
 	}
-	return 0, acts.Refuse("%q is not a value for %s: enter a whole number of %s, at least 1, or nothing for the default", acts.Clipped(text), d.key, unitWords[d.unit])
+	return 0, acts.Refuse("%q is not a value for %s: enter a whole number of %s, at least 1, or nothing for the default",
+		acts.Clipped(text), d.key, unitWords[d.unit])
 }
 
 // Value is the current value of one setting.
 type Value struct {
 	Key    string `json:"key"`
 	Set    bool   `json:"set"`
-	Value  string `json:"value"`          // what holds: a number of units, or a text
+	Value  string `json:"value"`          // the effective value: a number of units, or a text
 	Unit   string `json:"unit,omitempty"` // seconds, minutes or hours
 	Source string `json:"source"`         // cluster; if it is not set: configuration (of this node) or default
 
 	Time time.Duration `json:"-"` // the number with its unit
 }
 
-// View is the settings, and who changes them.
+// View lists the settings, and who is changing them.
 type View struct {
 	Settings []Value   `json:"settings"`
 	Version  uint64    `json:"version"`
@@ -143,7 +141,7 @@ type View struct {
 	Lease    *Lease    `json:"lease,omitempty"` // missing while nobody changes them
 }
 
-// Lease is who may change the settings now.
+// Lease is the exclusive right to change the settings.
 type Lease struct {
 	ID        string        `json:"id"`
 	Holder    cluster.Actor `json:"holder"`
@@ -154,7 +152,7 @@ type Lease struct {
 	TakenFrom string        `json:"taken_from,omitempty"` // from whom it was taken over
 }
 
-// View is the settings as actor sees them.
+// View returns the settings as actor sees them.
 func (s *Settings) View(actor cluster.Actor) View {
 	st := s.h.State()
 	v := View{Version: st.Settings.Version, Changed: st.Settings.Set, By: st.Settings.By}
@@ -180,7 +178,7 @@ func (s *Settings) View(actor cluster.Actor) View {
 	return v
 }
 
-// Take begins to change the settings. It is refused while somebody else does.
+// Take acquires the lease. It fails while another user holds it.
 func (s *Settings) Take(ctx context.Context, actor cluster.Actor) error {
 	_, err := s.h.Cluster.Apply(ctx, &cluster.TakeLease{ID: cluster.NewID()}, actor)
 	return err
@@ -196,7 +194,7 @@ func (s *Settings) TakeOver(ctx context.Context, actor cluster.Actor, from strin
 	return err
 }
 
-// Extend gives the holder of the lease the full time from now on.
+// Extend renews the lease for its full duration.
 func (s *Settings) Extend(ctx context.Context, actor cluster.Actor, lease string) error {
 	if lease == "" {
 		return errNoLease
@@ -226,7 +224,7 @@ func (s *Settings) Save(ctx context.Context, actor cluster.Actor, lease string, 
 	return err
 }
 
-// With is the settings as they are, with others where they are named.
+// With returns the current settings with values applied.
 func (s *Settings) With(values map[string]string) (cluster.Settings, error) {
 	to := s.h.State().Settings
 	for _, key := range slices.Sorted(maps.Keys(values)) {
@@ -237,13 +235,12 @@ func (s *Settings) With(values map[string]string) (cluster.Settings, error) {
 	return to, nil
 }
 
-// Change takes the lease, changes the settings that are named, and ends it. With takeOver it takes the lease from
-// whoever holds it.
+// Change acquires the lease, changes the named settings, and releases it. With takeOver, it takes the lease from its holder.
 func (s *Settings) Change(ctx context.Context, actor cluster.Actor, values map[string]string, takeOver bool) error {
 	if len(values) == 0 {
 		return acts.Refuse("name a setting to change: %s", strings.Join(Keys(), ", "))
 	}
-	if _, err := s.With(values); err != nil { // before anybody is disturbed
+	if _, err := s.With(values); err != nil { // validate before taking the lease
 		return err
 	}
 	err := s.Take(ctx, actor)

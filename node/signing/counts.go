@@ -92,7 +92,8 @@ func (c *counts) due(now time.Time, all bool) (reports []*cluster.ReportSigned) 
 		if t.keys == nil || !all && now.Sub(t.reported) < reportEvery {
 			continue
 		}
-		reports = append(reports, &cluster.ReportSigned{Client: what.client, Decrypted: what.decrypted, Since: t.since.UTC().Truncate(time.Second), Keys: summary(t.keys)})
+		reports = append(reports, &cluster.ReportSigned{Client: what.client, Decrypted: what.decrypted,
+			Since: t.since.UTC().Truncate(time.Second), Keys: summary(t.keys)})
 		t.reported, t.keys = now, nil
 	}
 	return reports

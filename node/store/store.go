@@ -1,5 +1,4 @@
-// Package store keeps what a node has for itself and never replicates: its identity, the sealed codes of its tokens, the journal
-// of imports, its jobs.
+// Package store holds a node's local, unreplicated data: its identity, the sealed codes of its tokens, the import journal, its jobs.
 package store
 
 import (
@@ -25,14 +24,14 @@ var (
 	Seats        = []byte("seats")         // slot label -> seatRecord
 	Journal      = []byte("journal")       // package id -> bucket of one import
 	Staged       = []byte("staged")        // SHA-256 of a package file -> Staged
-	Receipts     = []byte("receipts")      // package id -> keptReceipt; of other nodes: broughtKey
+	Receipts     = []byte("receipts")      // package id -> own receipt; package id/node -> uploaded receipt
 	Outbox       = []byte("outbox")        // acts done without a quorum, to be replicated later
 	Jobs         = []byte("jobs")          // job id -> Job, once it has ended
 	Modules      = []byte("modules")       // module name -> self-test
 	Syslog       = []byte("syslog")        // seq -> audit entry that the syslog sink has not confirmed
 	Trail        = []byte("trail")         // this node's last signature under the audit trail
 	Apps         = []byte("apps")          // application -> appRecord
-	SyslogCursor = []byte("syslog-cursor") // how far the trail was looked through for it
+	SyslogCursor = []byte("syslog-cursor") // how far the audit log was read for syslog
 	Followed     = []byte("followed")      // slot/key -> followed
 	Changes      = []byte("changes")       // slot label -> what the node writes to follow other nodes
 	Start        = []byte("start")         // the one-time code of the first start
@@ -40,9 +39,9 @@ var (
 	Backups      = []byte("backups")       // how the last backups went
 	BackupFiles  = []byte("backup-files")  // target/file -> what a stored backup contains
 	Drills       = []byte("drills")        // id of a drill -> its signed result
-	Registered   = []byte("registered")    // module name -> what people have registered
+	Registered   = []byte("registered")    // module name -> registration
 	Certificates = []byte("certificates")  // slot/key -> records of its certificates, while the cluster cannot keep them
-	HSMs         = []byte("hsms")          // other node -> what it told about its HSMs
+	HSMs         = []byte("hsms")          // other node -> its reported HSMs
 	Notices      = []byte("notices")       // what the node has reported without the cluster
 )
 
@@ -51,7 +50,7 @@ const Single = "single"
 
 var ErrAbsent = errors.New("not found")
 
-// Open opens the store in dir. write, where it is given, is called around each write to it.
+// Open opens the store in dir. write, if not nil, wraps each write.
 func Open(dir string, write func(place string, write func() error) error) (*Store, error) {
 	if write == nil {
 		write = func(_ string, write func() error) error { return write() }
@@ -65,7 +64,8 @@ func Open(dir string, write func(place string, write func() error) error) (*Stor
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
-		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog, SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs, Certificates, Notices} {
+		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog,
+			SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs, Certificates, Notices} {
 			if _, err := tx.CreateBucketIfNotExists(b); err != nil {
 				return err
 			}
@@ -103,7 +103,7 @@ func (s *Store) Put(bucket []byte, key string, v any) error {
 	return s.Update(bucket, func(records *bbolt.Bucket) error { return records.Put([]byte(key), b) })
 }
 
-// Get reads one record; errAbsent when there is none.
+// Get reads one record. It returns ErrAbsent if there is none.
 func Get[T any](s *Store, bucket []byte, key string) (T, error) {
 	var v T
 	err := s.db.View(func(tx *bbolt.Tx) error {

@@ -1,4 +1,4 @@
-// Package tokens has what holds for every token of a node: which codes it takes, and the keys on it that receive packages.
+// Package tokens holds the rules common to all tokens of a node: valid codes, and the transport keys that receive packages.
 package tokens
 
 import (
@@ -13,12 +13,12 @@ import (
 
 // Limits of authentication codes.
 const (
-	MinManual    = 8  // characters: what people choose
+	MinManual    = 8  // characters of a code that users choose
 	MaxGenerated = 30 // characters of 5 bits: 150 bits; libp11 (to 0.4.12) reads no more than 31 from a pin-source
 	MinGenerated = 26 // 130 bits: a token that takes fewer characters gets no generated code
 )
 
-// CheckCode holds a code that people chose to the rules, before any token sees it.
+// CheckCode validates a code that a user chose, before any token sees it.
 func CheckCode(code []byte, minCode, maxCode int) error {
 	if !utf8.Valid(code) {
 		return acts.Refuse("the authentication code is not valid UTF-8")
@@ -37,7 +37,7 @@ func CheckCode(code []byte, minCode, maxCode int) error {
 	return nil
 }
 
-// NewCode makes a code for a token with the given limits.
+// NewCode generates a code for a token with the given limits.
 func NewCode(minCode, maxCode int) ([]byte, error) {
 	n, err := CodeSize(minCode, maxCode)
 	if err != nil {
@@ -46,14 +46,15 @@ func NewCode(minCode, maxCode int) ([]byte, error) {
 	return acts.NewCode(n), nil
 }
 
-// CodeSize is how many characters a code that no person chose gets.
+// CodeSize returns the length of a generated code for a token with the given limits.
 func CodeSize(minCode, maxCode int) (int, error) {
 	n := MaxGenerated
 	if maxCode > 0 {
 		n = min(n, maxCode)
 	}
 	if n = max(n, minCode); n < MinGenerated {
-		return 0, acts.Refuse("this token accepts at most %d characters, which is too short for a generated code: use manual mode, or kept mode for a token that has a code", maxCode)
+		return 0, acts.Refuse("this token accepts at most %d characters, which is too short for a generated code: "+
+			"use manual mode, or kept mode for a token that has a code", maxCode)
 	}
 	return n, nil
 }
@@ -63,10 +64,10 @@ func Refused(err error) bool {
 	return errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || errors.Is(err, hsm.CodeNotSet)
 }
 
-// Interrupted reports whether a token gave no answer, because its module ended or hangs. What was asked may be asked again.
+// Interrupted reports whether a token gave no answer because its module exited or hangs. The call may be retried.
 func Interrupted(err error) bool {
 	return errors.Is(err, hsm.Down) || errors.Is(err, hsm.Stale) || errors.Is(err, hsm.Timeout)
 }
 
-// JustNow is when a code was entered that has just come.
+// JustNow returns the time of entry to assume for a code that has just arrived.
 func JustNow() time.Time { return time.Now().Add(-hsm.Recent) }

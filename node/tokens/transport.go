@@ -15,9 +15,9 @@ import (
 	"github.com/keyferry/keyferry/identity"
 )
 
-// Nodes that see the same token may open it for the first time at the same moment, and each of them then makes a transport key.
-// Both stay, since packages may be on their way to either. All nodes state the same one, and by that the token is known to be
-// one. The ID of each names the node that has made it: two key pairs with one ID could not be told apart.
+// Nodes that see the same token may first open it at the same moment, and each then creates a transport key. Both stay, since
+// packages may be addressed to either. All nodes publish the same one, which identifies the token as shared. Each ID names the node
+// that created the key, because two key pairs with one ID could not be distinguished.
 
 // A TransportKey is one of the keys on a slot's token that receive packages.
 type TransportKey struct {
@@ -27,13 +27,13 @@ type TransportKey struct {
 	Public []byte // as statements and packages have it: uncompressed point, or SubjectPublicKeyInfo of an RSA key
 }
 
-// Stated is the public key as a statement of receiver keys has it.
+// Stated returns the public key as a statement of receiver keys encodes it.
 func (k TransportKey) Stated() string { return base64.StdEncoding.EncodeToString(k.Public) }
 
 // rsaBits is the size of RSA transport keys: smaller ones are refused, and small devices take minutes for larger ones.
 const rsaBits = 3072
 
-// TransportKeys lists those of a token, of each scheme the one to state first. It is the same for each node that looks.
+// TransportKeys lists the transport keys of a token. The first of each scheme is published, and is the same for every node.
 func TransportKeys(ctx context.Context, token *hsm.Token) ([]TransportKey, error) {
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
@@ -51,7 +51,7 @@ func TransportKeysIn(objects hsm.Objects) ([]TransportKey, error) {
 		}
 		public, err := k.PublicKey()
 		if err != nil {
-			continue // half of a key pair that another node is just making
+			continue // half of a key pair that another node is creating
 		}
 		if ec, is := public.(*ecdsa.PublicKey); is && k.Curve == "P-521" {
 			point, err := ec.Bytes()
@@ -70,7 +70,7 @@ func TransportKeysIn(objects hsm.Objects) ([]TransportKey, error) {
 	return list, nil
 }
 
-// Transport is the public transport key of a scheme that a node states for a token; nil where the token has none.
+// Transport returns the published transport key of a scheme, or nil if the token has none.
 func Transport(keys []TransportKey, scheme string) []byte {
 	for _, k := range keys {
 		if k.Scheme == scheme {
@@ -80,7 +80,7 @@ func Transport(keys []TransportKey, scheme string) []byte {
 	return nil
 }
 
-// EnsureTransport finds the public transport key that a node states for a token, or makes one.
+// EnsureTransport returns the published transport key of a token, and creates one if there is none.
 func EnsureTransport(ctx context.Context, token *hsm.Token, node string) ([]byte, error) {
 	return ensure(ctx, token, hsm.Scheme, identity.TransportID+"/"+node, func(id string) error {
 		_, err := identity.EnsureKey(ctx, token, id, "P-521", hsm.UseDerive)
@@ -88,7 +88,7 @@ func EnsureTransport(ctx context.Context, token *hsm.Token, node string) ([]byte
 	})
 }
 
-// EnsureRSA is EnsureTransport for packages that are wrapped by RSA. Some devices take minutes to make the key.
+// EnsureRSA is EnsureTransport for packages that are wrapped with RSA. Some devices take minutes to create the key.
 func EnsureRSA(ctx context.Context, token *hsm.Token, node string) ([]byte, error) {
 	return ensure(ctx, token, hsm.SchemeRSA, identity.TransportID+"/"+node+"/rsa", func(id string) error {
 		_, err := identity.FindKey(ctx, token, id)
@@ -141,7 +141,7 @@ func removeHalves(ctx context.Context, token *hsm.Token, id string) error {
 	var halves []hsm.Ref
 	for _, k := range objects.Keys {
 		if string(k.ID) == id && k.Public != nil {
-			return nil // it is whole, and was overlooked before
+			return nil // it is complete, and was missed before
 		}
 		if string(k.ID) == id {
 			halves = append(halves, k.Ref)
