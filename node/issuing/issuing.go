@@ -1,3 +1,4 @@
+// Package issuing creates keys in the slots of a node and gets them certified.
 package issuing
 
 import (
@@ -76,3 +77,6 @@ func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(cont
 	}
 	return nil
 }
+
+// maxCommonName is the maximum length of a common name, in characters (RFC 5280, appendix A.1).
+const maxCommonName = 64

@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // names indexes the private keys of slots by label, ID and fingerprint. It uses only the replicated state, so all nodes agree.
@@ -189,4 +191,35 @@ func (s *Signing) Warnings(c cluster.SigningClient) (list []string) {
 		}
 	}
 	return []string{fmt.Sprintf("the signing client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
+}
+
+// ClientsOf returns the names of the signing clients that may use a key, in order.
+func ClientsOf(s *cluster.State, slot, fingerprint string, now time.Time) (names []string) {
+	h, err := coverage.HeldIn(s, slot, fingerprint)
+	if err != nil || h.Class != cluster.PrivateKey {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
+		c := s.SigningClients[name]
+		if c.Slot == slot && !c.Suspended && now.Before(c.Until) && hasKey(c, h) && slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// hasKey reports whether the client's list of keys is empty or names h.
+func hasKey(c cluster.SigningClient, h cluster.Held) bool {
+	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
+}
+
+// WithRights returns the names of clients, each with its rights unless it may only sign.
+func WithRights(s *cluster.State, names []string) (list []string) {
+	for _, name := range names {
+		if rights := s.SigningClients[name].Rights; len(rights) > 0 {
+			name += " (" + strings.Join(rights, ", ") + ")"
+		}
+		list = append(list, name)
+	}
+	return list
 }
