@@ -1,7 +1,6 @@
 package keyforms
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"maps"
@@ -18,10 +17,8 @@ func DataName(d hsm.Data) string {
 	return Digest(fmt.Appendf(nil, "%d/%d/%s%s%s", len(d.Application), len(d.ObjectID), d.Application, d.ObjectID, d.Label))
 }
 
-func Digest(b []byte) string {
-	sum := sha256.Sum256(b)
-	return hex.EncodeToString(sum[:])
-}
+// Digest returns the SHA-256 of b in hexadecimal.
+func Digest(b []byte) string { return acts.DigestHex(b) }
 
 // HeldData converts the data objects of a listing to the replicated form.
 func HeldData(o hsm.Objects) map[string]cluster.Datum {

@@ -165,13 +165,11 @@ func (y *Builder) build(ctx context.Context, actor cluster.Actor, o order, pr *a
 		return err
 	}
 	y.h.Fault("build: kept")
-	var prints, nodes []string
+	var prints []string
 	for _, k := range content.Keys {
 		prints = append(prints, k.Fingerprint())
 	}
-	for _, r := range receivers {
-		nodes = append(nodes, r.Node)
-	}
+	nodes := nodesOf(receivers)
 	_, err = y.h.Cluster.Apply(ctx, &cluster.RecordPackage{Package: cluster.Package{
 		ID: h.ID, Slot: slot, Receivers: nodes, Keys: prints, SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Auto: o.auto,
 		Listed: from.State.LastReport(slot, prints),
@@ -295,10 +293,8 @@ func chosenKeys(o hsm.Objects, wanted []string, fit func(hsm.Key) bool) []hsm.Ke
 
 // sameScheme returns an error if the receivers need separate packages.
 func (y *Builder) sameScheme(label string, receivers []coverage.Receiver) error {
-	var nodes, each []string
-	for _, r := range receivers {
-		nodes = append(nodes, r.Node)
-	}
+	var each []string
+	nodes := nodesOf(receivers)
 	groups := byScheme(y.h.State().Slots[label], y.h.Name(), nodes, false)
 	if len(groups) < 2 {
 		return nil

@@ -329,7 +329,7 @@ func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 	return r.token.Objects(ctx, 0, true)
 }
 
-// allNew reports whether every key of the package can be imported beside the listed ones.
+// allNew reports whether every key of the package can be imported without a conflict with the listed ones.
 func (r *importRun) allNew(o hsm.Objects) bool {
 	beside := r.y.sourceHolds(r.pkg)
 	return !slices.ContainsFunc(r.pkg.Content.Keys, func(k syncpkg.Key) bool {

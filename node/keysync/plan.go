@@ -23,7 +23,7 @@ func (y *Builder) Plan(slot string, to []string) (coverage.Plan, error) {
 	return y.plan(p, to, func(_ string, _, theirs cluster.Held) bool { return theirs.Fingerprint == "" })
 }
 
-// PlanCertificates looks for names and certificates of this node's keys that other nodes have not followed yet.
+// PlanCertificates returns the keys of this node whose names or certificates other nodes do not have yet.
 func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, error) {
 	s := y.h.State()
 	reports := entries.In(s, s.Slots[slot], y.h.Now())

@@ -84,7 +84,7 @@ type adapter struct {
 	objects hsm.Objects
 }
 
-// plan returns the change that makes the key have like in, or nil if there is none. missing are the certificates that it lacks.
+// plan returns the change that updates the key have to match in, or nil. missing lists the certificates that it lacks.
 func (a adapter) plan(have hsm.Key, in hsm.Incoming, missing []hsm.Certificate) *adaptation {
 	held, fp := a.state.Keys[a.header.Slot], keyforms.Fingerprint(have)
 	mine, theirs := held[a.node].Keys[fp], held[a.header.Source].Keys[fp]

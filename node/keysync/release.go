@@ -32,7 +32,7 @@ type Waiting struct {
 	Deletions []WaitingKey `json:"deletions,omitempty"` // keys that a program has deleted on a node, and that others are about to destroy
 }
 
-// WaitingKey is a key that nodes lack until a person decides.
+// WaitingKey is a key that nodes lack until a user decides.
 type WaitingKey struct {
 	Key    coverage.KeyName     `json:"key"`
 	Nodes  []string             `json:"nodes"`          // the nodes that lack it, sorted
@@ -44,7 +44,7 @@ type WaitingKey struct {
 	BackedUp catalog.Fallback   `json:"backed_up,omitzero"` // what can restore a deleted key; zero if only certificates are deleted
 }
 
-// Waiting lists the slots of which keys wait for a person, by label.
+// Waiting lists the slots with keys that wait for a decision, by label.
 func (y *Decisions) Waiting() []Waiting { return waitingKeys(y.h.State(), y.h.Now()) }
 
 // waitingKeys is a pure function of the replicated state.
@@ -56,7 +56,7 @@ type WaitingCache struct {
 	counted map[string]*coverage.Census // by slot
 }
 
-// Of lists the slots of which keys wait for a person, by label. It looks only at slots where something can wait.
+// Of lists the slots with keys that wait for a decision, by label. It skips slots where nothing can wait.
 func (c *WaitingCache) Of(s *cluster.State, now time.Time) []Waiting {
 	list, before := []Waiting{}, c.counted
 	c.counted = map[string]*coverage.Census{}

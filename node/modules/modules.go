@@ -43,7 +43,7 @@ type Slots interface {
 	Here() []slots.View
 	One(slot string) (slots.View, error)
 	Token(slot string) (*hsm.Token, error) // of an open slot
-	Reattest(module string)                // tells the cluster again how tokens exchange keys
+	Reattest(module string)                // reports again how its tokens wrap keys
 	Know(module string)                    // finds the tokens of slots on a module that was just started
 	KeepsCodesOf(module string) bool
 	ModuleChanged(module string, e hsm.Event)

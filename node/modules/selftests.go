@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/store"
 )
@@ -54,7 +55,7 @@ func (m *Modules) Test(ctx context.Context) {
 			opened := health[mod.Name()].Since
 			for _, s := range here {
 				if s.Module == mod.Name() && s.Serial == t.Serial {
-					opened = later(opened, s.Since)
+					opened = coverage.Latest(opened, s.Since)
 				}
 			}
 			m.testToken(ctx, mod, t.Serial, rec, opened, tokenTest(mod.Name(), t.Serial), mod.Name())
@@ -68,13 +69,6 @@ func (m *Modules) toTest(info hsm.Info) (rec selfTested, uniform bool) {
 	profile := hsm.ProfileOf(info)
 	rec.Maker = profile.Name
 	return rec, profile.Complete
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // tokenTest returns the store key for the result of a token.

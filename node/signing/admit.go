@@ -2,15 +2,14 @@ package signing
 
 import (
 	"context"
-	"crypto/sha256"
 	"crypto/subtle"
 	"crypto/x509"
-	"encoding/hex"
 	"errors"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/internal/p11client"
+	"github.com/keyferry/keyferry/node/acts"
 )
 
 // A Credential identifies a program: an access token, or a client certificate (DER) whose key the TLS handshake has proved.
@@ -29,10 +28,7 @@ func (c Credential) hash() string {
 	return ""
 }
 
-func tokenHash(token string) string {
-	sum := sha256.Sum256([]byte(token))
-	return hex.EncodeToString(sum[:])
-}
+func tokenHash(token string) string { return acts.DigestHex([]byte(token)) }
 
 // admit authenticates an HTTPS client and applies its rate limit; authorization comes later. It never returns a PKCS#11 client,
 // which would bypass its PIN here.
