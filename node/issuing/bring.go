@@ -88,7 +88,7 @@ func (b BroughtKey) key() (hsm.Key, error) {
 		key.PublicUsage |= hsm.UseEncrypt | hsm.UseWrap
 	}
 	if !b.Uncertified {
-		key.PublicStored.Subject, _ = asn1.Marshal(pkix.Name{CommonName: clipped(b.Label, maxCommonName)}.ToRDNSequence()) // see expect
+		key.PublicStored.Subject, _ = asn1.Marshal(pkix.Name{CommonName: clipped(b.Label, maxCommonName)}.ToRDNSequence()) // see markAwaitingCertificate
 	}
 	return key, nil
 }

@@ -25,7 +25,7 @@ type draft struct {
 	old  *certs.Certificate // that it renews, or nil
 
 	by     held // the key that signs
-	self   bool // by is the certificate's own key
+	self   bool // the certificate is self-signed
 	signer crypto.Signer
 
 	days       int

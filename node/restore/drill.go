@@ -101,7 +101,7 @@ type preparedDrill struct {
 	actor    cluster.Actor
 	act      acts.Act
 	backup   backedUp
-	inSlot   map[string]bool // see places
+	inSlot   map[string]bool // slots whose keys are opened in their own token
 	recorded drills.Recorded
 	total    int
 }

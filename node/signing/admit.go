@@ -129,7 +129,7 @@ func (s *Signing) caller(c p11client.Caller, now time.Time) (*known, error) {
 	return k, nil
 }
 
-// loggedIn is caller for operations that need the PIN. Wrong PINs do not count against the client's limits.
+// loggedIn authenticates a PKCS#11 client by its certificate and its PIN. Wrong PINs do not count against the client's limits.
 func (s *Signing) loggedIn(c p11client.Caller, now time.Time) (*known, error) {
 	k, err := s.caller(c, now)
 	if err != nil || k.hasPIN(c.Proof) {

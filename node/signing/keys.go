@@ -129,7 +129,7 @@ type target struct {
 	temporary *hsm.Key // set if only this node has it, and the replicated state does not
 }
 
-// byFingerprint is chosen for PKCS#11 clients. Labels and IDs do not count, because programs choose them.
+// byFingerprint resolves and authorizes the key of a PKCS#11 client. Labels and IDs do not count, because programs choose them.
 func (s *Signing) byFingerprint(c cluster.SigningClient, fingerprint string) (target, error) {
 	state := s.h.State()
 	if own, has := state.Keys[c.Slot][s.h.Name()].Keys[fingerprint]; has && own.Class == cluster.PrivateKey { // an offline node may have outdated names

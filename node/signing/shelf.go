@@ -65,7 +65,7 @@ func newStock(listed []hsm.Key) *stock {
 	})}
 }
 
-// stocked returns the cached listing. It lists the token again if there is none, or if it is known, which the caller found outdated.
+// stocked returns the cached listing. It lists the token again if there is none, or if the caller passes it as known to be outdated.
 func (f *shelf) stocked(ctx context.Context, token *hsm.Token, known *stock) (*stock, error) {
 	if has := f.stock.Load(); has != nil && has != known {
 		return has, nil
